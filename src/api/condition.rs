@@ -16,6 +16,8 @@ pub(crate) const DRAINING: &str = "Draining";
 pub(crate) const NODES_STALLED: &str = "NodesStalled";
 /// The condition of the config that says if drains wait for the cordons of others.
 pub(crate) const WAITING_FOR_CORDONS: &str = "WaitingForCordons";
+/// The config has this condition if a pause for drains holds the update of a MachineConfigPool.
+pub(crate) const HOLDING_UPDATE: &str = "HoldingUpdate";
 
 // The condition `Degraded` of the config names these duties of controllers with their lasting
 // errors. `explain node` looks for them.

@@ -19,6 +19,7 @@ pub(crate) const UNSUPPORTED_CONFIGURATION: &str = "UnsupportedConfiguration";
 pub(crate) const AS_EXPECTED: &str = "AsExpected";
 pub(crate) const WARNINGS: &str = "Warnings";
 pub(crate) const DRAIN_BLOCKED: &str = "DrainBlocked";
+pub(crate) const MACHINE_POOL_PAUSED: &str = "MachineConfigPoolPaused";
 pub(crate) const DRAINS_IN_PROGRESS: &str = "DrainsInProgress";
 pub(crate) const NO_DRAINS: &str = "NoDrains";
 pub(crate) const FOREIGN_CORDON: &str = "ForeignCordon";

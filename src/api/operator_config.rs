@@ -10,7 +10,7 @@ use serde_with::skip_serializing_none;
 
 use super::{
     API_VERSION, DEFAULT_CONFIG_NAME,
-    condition::{Condition, WAITING_FOR_CORDONS},
+    condition::{Condition, HOLDING_UPDATE, WAITING_FOR_CORDONS},
     features::Features,
     resource::custom_resource,
 };
@@ -74,6 +74,12 @@ pub struct SriovOperatorConfigStatus {
 }
 
 impl SriovOperatorConfig {
+    /// Returns the condition [`HOLDING_UPDATE`] if it is True.
+    pub(crate) fn held_update(&self) -> Option<&Condition> {
+        self.condition(HOLDING_UPDATE)
+            .filter(|it| it.status == "True")
+    }
+
     /// Returns the condition [`WAITING_FOR_CORDONS`] if it is True.
     pub(crate) fn cordon_wait(&self) -> Option<&Condition> {
         self.condition(WAITING_FOR_CORDONS)

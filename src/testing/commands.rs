@@ -32,7 +32,9 @@ impl Commands {
 
     /// Returns the commands that only the screens of `status` and `rollout status` suggest.
     pub(crate) async fn hints(&self) -> Vec<String> {
-        let rollout = Box::pin(rollout::current_report(&self.0)).await.unwrap();
+        let rollout = Box::pin(rollout::current_report(&self.0, &[]))
+            .await
+            .unwrap();
         let screens = [
             json!(self.status_report().await.screen(false)),
             json!(rollout.screen(false)),
@@ -69,7 +71,15 @@ impl Commands {
 
     /// Returns the report of `rollout status --watch=false`.
     pub(crate) async fn rollout_status(&self) -> Value {
-        json!(Box::pin(rollout::current_report(&self.0)).await.unwrap())
+        self.rollout_status_of(&[]).await
+    }
+
+    pub(crate) async fn rollout_status_of(&self, targets: &[&str]) -> Value {
+        json!(
+            Box::pin(rollout::current_report(&self.0, targets))
+                .await
+                .unwrap()
+        )
     }
 }
 

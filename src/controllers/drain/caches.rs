@@ -24,7 +24,7 @@ use crate::{
         cache::{Cache, CacheChange},
     },
     rules::{
-        drain::{DrainBudget, DrainDenial, MachinePool, NodeResult, protocol},
+        drain::{CordonExemption, DrainBudget, DrainDenial, MachinePool, NodeResult, protocol},
         model::{NodeSummary, daemon_settings::DaemonSettings, platform::Infrastructure},
         render::CONFIG_DAEMON,
         rollout::{
@@ -213,10 +213,16 @@ impl DrainCaches {
         self.budget(|budget| budget.claim(node, given_up))
     }
 
+    /// Records which cordons count against the request of a node.
+    pub(super) fn set_exemption(&self, node: &str, exemption: CordonExemption) {
+        let next = self.budget(|budget| budget.set_exemption(node, exemption));
+        add_nodes(&self.queue, &next);
+    }
+
     /// Lets the cordon of a node age. Returns the delay until it counts no more.
-    pub(super) fn follow_cordon(&self, node: &str, has_lost_vfs: bool) -> Option<Duration> {
+    pub(super) fn follow_cordon(&self, node: &str, is_new: bool) -> Option<Duration> {
         let now = time::now();
-        let (next, left) = self.budget(|budget| budget.follow_cordon(node, has_lost_vfs, now));
+        let (next, left) = self.budget(|budget| budget.follow_cordon(node, is_new, now));
         if !next.is_empty() {
             self.queue.add_after(DrainKey::Conditions, BATCH_DELAY);
         }
@@ -269,6 +275,7 @@ impl OpenShiftCaches {
         let machine_pools = inputs.watch(caches.machine_pools(), move |change, queue| {
             if change.has_changed(|pool| pool) {
                 add_waiting(queue);
+                queue.add_after(DrainKey::Conditions, BATCH_DELAY);
             }
         });
         Self {

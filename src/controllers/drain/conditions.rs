@@ -1,6 +1,6 @@
-//! The conditions of the config about nodes: `Draining`, `WaitingForCordons`, and `NodesStalled` if
-//! config daemons make no progress. Pure. The operator adds a condition when it is True for the
-//! first time. The controller of the config writes the other conditions.
+//! The conditions of the config about nodes: `Draining`, `WaitingForCordons`, `HoldingUpdate`, and
+//! `NodesStalled` if config daemons make no progress. Pure. The operator adds a condition when it
+//! is True for the first time. The controller of the config writes the other conditions.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -10,9 +10,10 @@ use super::stalled::StalledNodes;
 use crate::{
     api::{
         Condition, SriovOperatorConfig,
-        condition::{DRAINING, NODES_STALLED, WAITING_FOR_CORDONS},
+        condition::{DRAINING, HOLDING_UPDATE, NODES_STALLED, WAITING_FOR_CORDONS},
         condition_reason::{
-            AS_EXPECTED, DRAIN_BLOCKED, DRAINS_IN_PROGRESS, FOREIGN_CORDON, NO_DRAINS, NO_PROGRESS,
+            AS_EXPECTED, DRAIN_BLOCKED, DRAINS_IN_PROGRESS, FOREIGN_CORDON, MACHINE_POOL_PAUSED,
+            NO_DRAINS, NO_PROGRESS,
         },
     },
     base::text::ShortList,
@@ -21,6 +22,13 @@ use crate::{
 
 /// The number of blocked nodes that a message names.
 const LISTED_NODES: usize = 5;
+
+/// The messages about waits between the operator and other programs.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct OtherPrograms<'a> {
+    pub(crate) cordons: Option<&'a str>,
+    pub(crate) held_updates: Option<&'a str>,
+}
 
 /// Returns true if the stored conditions say that a node cannot drain.
 pub(crate) fn has_blocked_drain(config: &SriovOperatorConfig) -> bool {
@@ -48,7 +56,7 @@ pub(crate) fn changed_conditions(
     is_draining: bool,
     blocked: &BTreeMap<Box<str>, String>,
     stalled: &StalledNodes,
-    cordons: Option<&str>,
+    others: OtherPrograms<'_>,
     now: Timestamp,
 ) -> Option<Vec<Condition>> {
     let before = config.conditions();
@@ -76,13 +84,20 @@ pub(crate) fn changed_conditions(
     } else {
         condition(NODES_STALLED, true, NO_PROGRESS, &stalled.message())
     };
-    let cordons = match cordons {
+    let updates = match others.held_updates {
+        Some(message) => condition(HOLDING_UPDATE, true, MACHINE_POOL_PAUSED, message),
+        None => condition(HOLDING_UPDATE, false, AS_EXPECTED, ""),
+    };
+    let cordons = match others.cordons {
         Some(message) => condition(WAITING_FOR_CORDONS, true, FOREIGN_CORDON, message),
         None => condition(WAITING_FOR_CORDONS, false, AS_EXPECTED, ""),
     };
     // One write contains all, because the API server removes the conditions that a field manager
     // leaves out.
-    let conditions: Vec<Condition> = [draining, stalled, cordons].into_iter().flatten().collect();
+    let conditions: Vec<Condition> = [draining, stalled, cordons, updates]
+        .into_iter()
+        .flatten()
+        .collect();
     let is_changed = conditions.iter().any(|after| !before.contains(after));
     is_changed.then_some(conditions)
 }
@@ -114,7 +129,7 @@ mod tests {
                 is_draining,
                 blocked,
                 &fine,
-                None,
+                OtherPrograms::default(),
                 at(second),
             )
         };
@@ -152,9 +167,25 @@ mod tests {
             count: 1,
             ..StalledNodes::default()
         };
-        let both = changed_conditions(&config(&[]), true, &none, &stalled, None, at(1)).unwrap();
+        let both = changed_conditions(
+            &config(&[]),
+            true,
+            &none,
+            &stalled,
+            OtherPrograms::default(),
+            at(1),
+        )
+        .unwrap();
         assert_eq!(both.len(), 2);
-        let after = changed_conditions(&config(&both), false, &none, &fine, None, at(2)).unwrap();
+        let after = changed_conditions(
+            &config(&both),
+            false,
+            &none,
+            &fine,
+            OtherPrograms::default(),
+            at(2),
+        )
+        .unwrap();
         let statuses: Vec<&str> = after.iter().map(|one| one.status.as_str()).collect();
         assert_eq!(statuses, ["False", "False"]);
     }

@@ -1,8 +1,10 @@
 //! Reports drains and stalled nodes in the status of the config.
 
+use std::time::Duration;
+
 use super::{
     DrainController,
-    conditions::{changed_conditions, describe_cordons, has_blocked_drain},
+    conditions::{OtherPrograms, changed_conditions, describe_cordons, has_blocked_drain},
     key::BATCH_DELAY,
 };
 use crate::{
@@ -57,11 +59,20 @@ impl DrainController {
                 .read(|it| it.drains_waiting_for(WaitReason::ForeignCordon)),
             &self.caches.budget(|it| it.find_awaited_cordons()),
         );
-        let cordons = cordons.as_deref();
-        let changed = changed_conditions(&config, is_draining, &blocked, &stalled, cordons, now);
+        // A new leader does not know the age of an update that is reported already.
+        let limit = match config.held_update() {
+            Some(_) => Duration::ZERO,
+            None => self.progress_timeout,
+        };
+        let (held_updates, again) = self.machine_pools.find_held_updates(limit);
+        let others = OtherPrograms {
+            cordons: cordons.as_deref(),
+            held_updates: held_updates.as_deref(),
+        };
+        let changed = changed_conditions(&config, is_draining, &blocked, &stalled, others, now);
         if let Some(conditions) = changed {
             self.writer.write_conditions(&config, &conditions).await?;
         }
-        Ok(outcome)
+        Ok(outcome.requeue_within(again))
     }
 }

@@ -63,8 +63,14 @@ impl DrainController {
                 }));
             }
             Inquiry::Comparison => {
+                let is_running = self.awaits_comparison(name, state);
+                let (is_queued, own) = self
+                    .delays
+                    .read(|it| (it.awaits_reconcile(name), it.node(name)));
                 answers.comparison = Some(Comparison {
-                    is_running: self.awaits_comparison(name, state),
+                    is_running,
+                    has_change: is_queued || own.is_undecided || own.waiting.is_some(),
+                    hold: own.shown_hold().cloned(),
                     has_unread_spec: self.delays.has_outdated_request(name),
                     looping_node: find_looping_node(&self.table, name, &state.written),
                 });
@@ -88,8 +94,17 @@ impl DrainController {
                     }),
                 });
             }
-            Inquiry::Claim => answers.share = Some(self.caches.claim(name, state.drain_given_up())),
-            Inquiry::Share => answers.share = Some(self.caches.budget(|it| it.confirm(name))),
+            Inquiry::Cordons => {
+                answers.has_cordons = Some(self.caches.budget(|it| it.has_counted_cordon(name)));
+            }
+            Inquiry::Claim(exemption) => {
+                self.caches.set_exemption(name, exemption);
+                answers.share = Some(self.caches.claim(name, state.drain_given_up()));
+            }
+            Inquiry::Share(exemption) => {
+                self.caches.set_exemption(name, exemption);
+                answers.share = Some(self.caches.budget(|it| it.confirm(name)));
+            }
             Inquiry::Lists => {
                 let confirmed = self
                     .lists

@@ -4,9 +4,10 @@
 //! The operator reads the pools from the API server and not from a cache, because the pool must be
 //! paused before the first eviction.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
 use super::{
     caches::{DrainCaches, OpenShiftCaches},
@@ -37,6 +38,8 @@ pub(crate) struct MachinePools {
     turn: tokio::sync::Mutex<()>,
     /// The pool of each MachineConfig, which never changes.
     pools: Mutex<HashMap<Box<str>, Box<str>>>,
+    /// The time at which this leader has first seen that its pause holds the update of a pool.
+    held_since: Mutex<HashMap<Box<str>, Instant>>,
 }
 
 impl MachinePools {
@@ -51,6 +54,7 @@ impl MachinePools {
             delays: delays.clone(),
             turn: tokio::sync::Mutex::default(),
             pools: Mutex::default(),
+            held_since: Mutex::default(),
         }
     }
 
@@ -141,12 +145,43 @@ impl MachinePools {
         Ok(())
     }
 
-    /// Returns whether a node of the pool drains, or waits only for other nodes. A later drain
-    /// pauses the pool again. A pool with an invalid selector stays paused.
-    fn has_requests(&self, pool: &MachinePool) -> bool {
-        let Some(selector) = selector_of(pool) else {
-            return true;
+    /// Describes the updates that the pauses of the operator have held for `limit`, and returns the
+    /// delay until the next one reaches that age.
+    pub(super) fn find_held_updates(&self, limit: Duration) -> (Option<String>, Option<Duration>) {
+        let Some(openshift) = self.openshift() else {
+            return (None, None);
         };
+        let pools = &openshift.machine_pools;
+        let names = pools.find_names(|pool| pause::holds_update(pool.view()));
+        let ages: Vec<(Box<str>, Duration)> = {
+            let mut held_since = self.held_since.lock();
+            held_since.retain(|name, _| names.contains(name));
+            let mut age = |name: &str| {
+                let since = held_since.entry(name.into()).or_insert_with(Instant::now);
+                since.elapsed()
+            };
+            names.iter().map(|it| (it.clone(), age(it))).collect()
+        };
+        let describe = |(name, _): &(Box<str>, Duration)| {
+            let nodes = self.find_requests(pools.get("", name)?.as_ref())?;
+            pause::describe_held_update(name, &nodes)
+        };
+        let overdue = ages.iter().filter(|(_, age)| *age >= limit);
+        let texts: Vec<String> = overdue.filter_map(describe).collect();
+        let left = ages.iter().map(|(_, age)| limit.saturating_sub(*age));
+        let next = left.filter(|it| !it.is_zero()).min();
+        ((!texts.is_empty()).then(|| texts.join("; ")), next)
+    }
+
+    /// A pool with an invalid selector stays paused.
+    fn has_requests(&self, pool: &MachinePool) -> bool {
+        self.find_requests(pool).is_none_or(|it| !it.is_empty())
+    }
+
+    /// Returns the nodes of the pool that drain, followed by those that wait only for other nodes.
+    /// A later drain pauses the pool again. Returns `None` if the selector is invalid.
+    fn find_requests(&self, pool: &MachinePool) -> Option<Vec<Box<str>>> {
+        let selector = selector_of(pool)?;
         let asking: HashMap<Box<str>, _> = self.caches.nodes.read(|nodes| {
             let asking = nodes.iter().filter(|(_, node)| {
                 has_drain_request(node.drain_request()) && is_selected(&selector, node)
@@ -157,9 +192,9 @@ impl MachinePools {
         });
         let mut postponed = self.caches.held.lock().clone();
         postponed.extend(self.delays.read(RolloutTracker::blocked_drains).into_keys());
-        self.caches.states.read(|states| {
-            let mut states = states.iter().filter(|(_, state)| !state.view().is_stale);
-            states.any(|(key, state)| {
+        let mut found: Vec<(bool, Box<str>)> = self.caches.states.read(|states| {
+            let states = states.iter().filter(|(_, state)| !state.view().is_stale);
+            let requests = states.filter(|(key, state)| {
                 asking.get(&key.name).is_some_and(|node| {
                     let is_next = matches!(
                         find_next_step(node.view(), Some(state.view())),
@@ -169,8 +204,18 @@ impl MachinePools {
                         postponed.contains(&key.name) || state.drain_given_up().is_some();
                     is_draining_or_drained(state.drain_progress()) || is_next && !is_postponed
                 })
-            })
-        })
+            });
+            requests
+                .map(|(key, it)| {
+                    (
+                        !is_draining_or_drained(it.drain_progress()),
+                        key.name.clone(),
+                    )
+                })
+                .collect()
+        });
+        found.sort();
+        Some(found.into_iter().map(|(_, name)| name).collect())
     }
 
     /// Returns the name of the node's pool, or why it is not known.

@@ -218,7 +218,7 @@ impl Controller for DrainController {
     async fn reconcile(&self, key: &DrainKey) -> Result<ReconcileOutcome, Error> {
         match key {
             DrainKey::Node(name) => {
-                let counts_for = self.caches.follow_cordon(name, self.has_lost_vfs(name));
+                let counts_for = self.caches.follow_cordon(name, self.is_new(name));
                 let outcome = self.reconcile_node(name).await;
                 let again = self.follow_restarts(name).await;
                 let outcome = outcome?.requeue_within(again).requeue_within(counts_for);

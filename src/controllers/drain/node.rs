@@ -4,7 +4,7 @@ use tracing::trace;
 
 use super::DrainController;
 use crate::{
-    base::object::Cached,
+    base::{object::Cached, time},
     controllers::{ReconcileOutcome, shared::hold_lists::ListTicket},
     k8s::call::CallError as Error,
     rules::{
@@ -81,13 +81,15 @@ impl DrainController {
         // The budget must not be behind these objects.
         self.caches.nodes.wait_for_subscribers();
         self.caches.states.wait_for_subscribers();
-        let (has_foreign_cordon, forbids_reboot, left_pool) = self.caches.budget(|it| {
-            (
-                it.has_foreign_cordon(name),
-                it.forbids_reboot(name),
-                it.left_pool(name),
-            )
-        });
+        let (has_foreign_cordon, was_cordon_foreign, forbids_reboot, left_pool) =
+            self.caches.budget(|it| {
+                (
+                    it.has_foreign_cordon(name),
+                    it.was_cordon_foreign(name),
+                    it.forbids_reboot(name),
+                    it.left_pool(name),
+                )
+            });
         let judged = self.table.get(name);
         let looping = judged.as_ref().filter(|it| {
             it.verdict.phase == NodePhase::RebootLoop && it.state.generation == state.generation
@@ -109,15 +111,29 @@ impl DrainController {
             },
             resource_prefix: &self.resource_prefix,
             phase: judged.as_ref().map(|it| it.verdict.phase),
+            is_spec_judged: judged
+                .iter()
+                .any(|it| it.state.generation == state.generation),
             loops_since: looping.map(|it| it.verdict.since),
             awaits_config_daemon: self.caches.awaits_config_daemon(&self.namespace),
             has_deleted_owner: owner.is_some() && owner != config.as_ref().map(|it| &*it.uid),
             is_only_node: self.caches.nodes.read(|nodes| nodes.len() == 1),
+            is_young: node.is_younger_than(self.progress_timeout, time::now()),
             has_foreign_cordon,
+            was_cordon_foreign,
             forbids_reboot,
             left_pool,
             answers: Answers::default(),
         }
+    }
+
+    /// Returns true for a young Node that has never offered VFs.
+    pub(super) fn is_new(&self, name: &str) -> bool {
+        let state = || self.caches.states.get(&self.namespace, name);
+        self.caches.nodes.get("", name).is_some_and(|node| {
+            node.is_younger_than(self.progress_timeout, time::now())
+                && state().is_none_or(|it| !it.has_offered_vfs(&node))
+        })
     }
 
     pub(super) fn has_lost_vfs(&self, name: &str) -> bool {

@@ -24,6 +24,10 @@ impl DrainController {
             if pod.view(false).is_finished {
                 continue;
             }
+            pods.can_evict_any |= should_evict(
+                pod.view_with_claims(pod.daemon_set.is_some()),
+                DrainRequest::Reboot,
+            );
             if pod.is_device_plugin && *pod.namespace == *self.namespace {
                 pods.program = Some(pod.name);
             } else if self.has_vf(&pod).await? {

@@ -119,8 +119,14 @@ pub(super) fn on_node(change: &CacheChange<'_, NodeSummary>, queue: &PolicyQueue
         queue.add(PolicyKey::Node(change.key.name.clone()));
     }
     // With other labels, a canary can leave its pool. A taint can announce its deletion. A node
-    // that is back can become a canary.
-    if change.has_changed(|node| (&node.labels, node.is_leaving(), node.is_down)) {
+    // that is back can become a canary. A hand-over ends the wait for a window.
+    let is_marked = |node: &NodeSummary| node.is_cordoned() && node.is_cordoned_by_operator();
+    let is_handed_over = change
+        .before
+        .is_some_and(|it| it.foreign_cordon().is_some())
+        && change.after.is_some_and(|it| is_marked(it));
+    if is_handed_over || change.has_changed(|node| (&node.labels, node.is_leaving(), node.is_down))
+    {
         queue.decide_soon();
     }
 }

@@ -6,10 +6,15 @@ use crate::{api::annotations::CORDONED_BY, rules::model::CORDONED_BY_OPERATOR};
 /// commands are for `first`.
 pub(crate) fn describe_reboot_wait(nodes: &str, first: &str) -> String {
     format!(
-        "the reboot of {nodes} waits for the end of a cordon that is not the operator's. Run \
-         `kubectl uncordon {first}`, or let the operator reboot and uncordon the node: `kubectl \
-         annotate node {first} {CORDONED_BY}={CORDONED_BY_OPERATOR}`"
+        "{}. Run `kubectl uncordon {first}`, or let the operator reboot and uncordon the node: \
+         `kubectl annotate node {first} {CORDONED_BY}={CORDONED_BY_OPERATOR}`",
+        describe_cordoned_reboot(nodes)
     )
+}
+
+/// Describes that wait without a way out.
+pub(crate) fn describe_cordoned_reboot(nodes: &str) -> String {
+    format!("the reboot of {nodes} waits for the end of a cordon that is not the operator's")
 }
 
 /// Describes the wait of other nodes for the cordons of these nodes.

@@ -49,7 +49,7 @@ mod vf_resources;
 pub(crate) mod vfio;
 
 use crate::rules::model::pool::Pool;
-pub(crate) use budget::{DrainBudget, DrainDenial, NodeResult};
+pub(crate) use budget::{CordonExemption, DrainBudget, DrainDenial, NodeResult};
 pub(crate) use machine_pool::MachinePool;
 pub(crate) use protocol::{
     CordonAction, DrainRequest, DrainStep, NodeDrainView, StateView, find_next_step,

@@ -52,6 +52,22 @@ pub(crate) fn can_resume(pool: MachinePoolView<'_>, asking: bool) -> bool {
     pool.record == Some(PAUSED) && !asking
 }
 
+/// Returns true if the pause of the operator keeps the nodes from a new configuration.
+pub(crate) fn holds_update(pool: MachinePoolView<'_>) -> bool {
+    pool.record == Some(PAUSED) && pool.paused && pool.target != pool.reached
+}
+
+/// Describes such a pool. `nodes` keep it paused, and the first one is furthest in its drain.
+pub(crate) fn describe_held_update(pool: &str, nodes: &[Box<str>]) -> Option<String> {
+    let node = nodes.first()?;
+    Some(format!(
+        "MachineConfigPool {pool} cannot update its nodes, because the operator pauses it for the \
+         drain of {node}. If that drain is stuck, repair the node or revert the change: `kubectl \
+         sriov explain node/{node}`. To let the update pass before the next drain, run `kubectl \
+         sriov rollout pause`"
+    ))
+}
+
 /// Returns the annotation and `spec.paused` with or without a pause.
 pub(crate) const fn fields_to_write(pause: bool) -> (&'static str, bool) {
     (if pause { PAUSED } else { IDLE }, pause)

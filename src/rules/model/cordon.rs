@@ -5,30 +5,27 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::taint::{CORDON_TAINT, TimedTaint};
+use super::{
+    NodeSummary,
+    taint::{CORDON_TAINT, TimedTaint},
+};
 use crate::base::time::span;
 
 /// A cordon that is at most this much younger than its Node belongs to the provisioning.
 const JOINS_WITHIN: Duration = Duration::from_mins(2);
 
-/// The times of a cordoned Node.
+/// The cordon of a Node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Cordon {
-    node_created: Option<Timestamp>,
-    /// `None` until Kubernetes has added the taint.
+    /// `None` until Kubernetes has added the taint. The kubelet and Medik8s add one without a time.
     tainted: Option<Timestamp>,
 }
 
 impl Cordon {
-    pub(super) fn new(node_created: Option<Timestamp>, taints: &[TimedTaint]) -> Self {
+    pub(super) fn new(taints: &[TimedTaint]) -> Self {
         let taint = taints.iter().find(|it| it.taint.key() == CORDON_TAINT);
         Self {
-            node_created,
-            // A taint without a time comes from the kubelet, which has registered the Node with it.
-            tainted: taint.and_then(|it| match &it.time_added {
-                Some(time) => time.parse().ok(),
-                None => node_created,
-            }),
+            tainted: taint.and_then(|it| it.time_added.as_ref()?.parse().ok()),
         }
     }
 
@@ -37,9 +34,19 @@ impl Cordon {
         self.tainted.map_or(seen, |at| at.min(seen))
     }
 
-    /// Returns true if the node has joined cordoned. Its provisioning can wait for its VFs.
-    pub(crate) fn has_joined(self, seen: Timestamp) -> bool {
-        self.node_created
-            .is_some_and(|created| span(created, self.since(seen)) < JOINS_WITHIN)
+    pub(crate) fn has_time(self) -> bool {
+        self.tainted.is_some()
+    }
+}
+
+impl NodeSummary {
+    /// Returns true if a cordon that begins at this time belongs to the provisioning of the Node,
+    /// which can wait for its VFs.
+    pub(crate) fn is_joining(&self, at: Timestamp) -> bool {
+        self.is_younger_than(JOINS_WITHIN, at)
+    }
+
+    pub(crate) fn is_younger_than(&self, age: Duration, at: Timestamp) -> bool {
+        self.created.is_some_and(|created| span(created, at) < age)
     }
 }

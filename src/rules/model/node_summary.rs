@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{
-    LabelList,
+    LabelList, Nodes,
     allocation::{AllocationMode, MAX_PROBLEM, NodeAllocation, dra_devices},
     cordon::Cordon,
     operating_system::OperatingSystem,
@@ -47,6 +47,7 @@ pub(crate) struct NodeSummary {
     pub(crate) is_unreachable: bool,
     /// The time of the last transition of the condition `Ready`.
     pub(crate) ready_changed_at: Option<Timestamp>,
+    pub(super) created: Option<Timestamp>,
     /// The stable hash of the uid.
     pub(crate) identity: u32,
     /// The stable hash of the boot ID.
@@ -158,8 +159,7 @@ impl From<NodeBody> for NodeSummary {
         let spec = body.spec;
         let status = body.status;
         let taints = spec.taints.unwrap_or_default();
-        let cordon = (spec.unschedulable == Some(true))
-            .then(|| Box::new(Cordon::new(metadata.created, &taints)));
+        let cordon = (spec.unschedulable == Some(true)).then(|| Box::new(Cordon::new(&taints)));
         let ready = status
             .conditions
             .iter()
@@ -179,6 +179,7 @@ impl From<NodeBody> for NodeSummary {
         };
         Self {
             labels: metadata.labels,
+            created: metadata.created,
             identity: metadata.uid.as_deref().map_or(0, stable_hash),
             provider_id: shorten(&spec.provider_id.unwrap_or_default(), MAX_PROVIDER_ID).into(),
             operating_system: OperatingSystem::parse(&os_image.unwrap_or_default()),
@@ -293,6 +294,11 @@ impl NodeSummary {
     /// Returns true if the cluster autoscaler is about to delete the Node.
     pub(crate) fn is_leaving(&self) -> bool {
         self.taints.iter().any(NodeTaint::announces_deletion)
+    }
+
+    pub(crate) fn is_control_plane(&self) -> bool {
+        let mut keys = Nodes::CONTROL_PLANE_LABELS.into_iter();
+        keys.any(|key| self.labels.get(key).is_some())
     }
 
     /// Returns true if the node is cordoned.

@@ -61,6 +61,11 @@ async fn repair(release: &mut Release) -> Result<()> {
     ensure!(!is_cordoned(admin).await?);
     let after = configured_state(admin).await?;
     ensure!(after["metadata"]["generation"] == before["metadata"]["generation"]);
+
+    release
+        .follow(&["test:begin-repair", "test:hand-over"])
+        .await?;
+    ensure!(!is_cordoned(admin).await?);
     Ok(())
 }
 

@@ -8,15 +8,16 @@ use serde::Serialize;
 use super::nodes::PlannedNode;
 use crate::{
     base::{text::ShortList, time::span},
-    cli::preview::state::ClusterState,
+    cli::preview::{operator::cluster_preview::ClusterPreview, state::ClusterState},
     rules::{
         drain::{
             NodeResult,
-            foreign_cordon::{describe_counted, describe_reboot_wait},
+            foreign_cordon::{describe_cordoned_reboot, describe_counted, describe_reboot_wait},
             queue::drain_queues,
         },
         model::drainer::Drainer,
         node::config_daemon::NodeEffect,
+        rollout::terms::{NodeWait, WaitReason},
     },
 };
 
@@ -91,25 +92,36 @@ pub(super) fn describe_failed_nodes(
 /// Names the foreign cordons for which the planned reboots and drains wait.
 pub(super) fn describe_cordons(
     state: &ClusterState,
+    preview: &ClusterPreview,
     nodes: &[PlannedNode],
     drains: &[PlannedDrains],
     now: Timestamp,
 ) -> Vec<String> {
+    let timeout = state.settings.components.node_progress_timeout;
     let cordon = |name: &str| {
-        let is_adopted = state.node_state(name)?.has_adopted_drain();
-        let cordon = state.nodes.get(name)?.foreign_cordon()?;
-        (!is_adopted && !cordon.has_joined(now)).then_some(cordon)
+        let (node, stored) = (state.nodes.get(name)?, state.node_state(name)?);
+        let cordon = node.foreign_cordon()?;
+        let has_joined = node.is_joining(cordon.since(now))
+            || !cordon.has_time()
+                && node.is_younger_than(timeout, now)
+                && !stored.has_offered_vfs(node);
+        (!stored.has_adopted_drain() && !has_joined).then_some(cordon)
     };
     let reboots = |node: &&PlannedNode| {
         (node.effect == NodeEffect::Restart || node.possible_effect == Some(NodeEffect::Restart))
             && find_lack_of_control(state, &node.name).is_none()
             && cordon(&node.name).is_some()
     };
-    let waiting = || nodes.iter().filter(reboots).map(|it| &it.name);
-    let names = waiting().collect::<ShortList>().join(", ");
-    let mut texts = Vec::from_iter(waiting().next().map(|it| describe_reboot_wait(&names, it)));
+    let waiting = nodes.iter().filter(reboots).map(|it| &*it.name);
+    let (free, held): (Vec<&str>, Vec<&str>) =
+        waiting.partition(|name| accepts_hand_over(state, preview, drains, name));
+    let list = |names: &[&str]| names.iter().copied().collect::<ShortList>().join(", ");
+    let mut texts = Vec::from_iter(free.first().map(|first| {
+        let text = describe_reboot_wait(&list(&free), first);
+        format!("{text}. Apply the change first, or the operator only uncordons the node")
+    }));
+    texts.extend((!held.is_empty()).then(|| describe_cordoned_reboot(&list(&held))));
 
-    let timeout = state.settings.components.node_progress_timeout;
     let counts = |name: &&str| {
         cordon(name).is_some_and(|it| span(it.since(now), now) < timeout)
             && state
@@ -130,6 +142,25 @@ pub(super) fn describe_cordons(
     }
     texts.extend((!counted.is_empty()).then(|| describe_counted(&counted.join(", "))));
     texts
+}
+
+/// Returns true if only a window or other drains would delay the change of a node.
+fn accepts_hand_over(
+    state: &ClusterState,
+    preview: &ClusterPreview,
+    drains: &[PlannedDrains],
+    name: &str,
+) -> bool {
+    let hold = preview.nodes.get(name).and_then(|it| it.hold.as_ref());
+    let wait = state
+        .node_state(name)
+        .and_then(|it| it.conditions.verdict.drain_wait());
+    let is_blocked =
+        |it: &PlannedDrains| it.blocked.is_some() && it.nodes.iter().any(|it| it == name);
+    hold.is_none_or(NodeWait::is_window)
+        && wait.is_none_or(|it| it.reason != WaitReason::MachinePoolUpdate)
+        && state.nodes.get(name).is_some_and(|it| !it.is_down)
+        && !drains.iter().any(is_blocked)
 }
 
 /// Returns the pace of the drains and reboots that the config daemons request.

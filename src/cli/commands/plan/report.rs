@@ -162,7 +162,7 @@ impl PlanReport {
         warnings.extend(pace::describe_failed_nodes(state, &drains));
         notes.splice(
             ..0,
-            pace::describe_cordons(state, &nodes, &drains, time::now()),
+            pace::describe_cordons(state, &preview, &nodes, &drains, time::now()),
         );
         // OpenShift sets the pace of its own reboots, so they are no part of the drains.
         let machine_configs = before

@@ -52,6 +52,9 @@ const NOT_ENDED: u8 = 3;
 /// fails if a node or a canary fails, or if a policy has no effect. It also fails if the operator's
 /// Deployment is paused, or if the operator, a config daemon or a device plugin cannot start.
 ///
+/// For a node that you have cordoned, node/NAME answers if the node can serve pods. It succeeds
+/// while the node offers its VFs and its next change waits, and it fails if a NIC has no link.
+///
 /// The exit code is 0 if the rollout is complete, 1 if it has failed, 2 if the command cannot read
 /// the cluster, and 3 if the rollout has not ended in time.
 #[derive(Debug, clap::Args)]
@@ -310,12 +313,15 @@ async fn read_draining(cluster: &ConnectedCluster) -> NodesByName {
     nodes
 }
 
-/// Returns the report of `rollout status --watch=false`.
+/// Returns the report of `rollout status --watch=false` with these targets.
 #[cfg(test)]
-pub(crate) async fn current_report(cluster: &ConnectedCluster) -> Result<RolloutReport> {
+pub(crate) async fn current_report(
+    cluster: &ConnectedCluster,
+    targets: &[&str],
+) -> Result<RolloutReport> {
     use clap::{Args, Command, FromArgMatches};
-    let matches =
-        RolloutStatusCommand::augment_args(Command::new("status")).get_matches_from(["status"]);
+    let matches = RolloutStatusCommand::augment_args(Command::new("status"))
+        .get_matches_from([&["status"], targets].concat());
     RolloutStatusCommand::from_arg_matches(&matches)?
         .read(cluster, true)
         .await

@@ -71,7 +71,7 @@ impl Target {
                     .get::<ListedNodeState>(&states, name)
                     .await
                     .required()?;
-                report.add_chosen_node((name, &node), state.as_ref(), sources, time::now());
+                report.add_named_node((name, &node), state.as_ref(), sources, time::now());
             }
             Self::Pool(name) => {
                 let namespace = &reader.cluster.namespace;

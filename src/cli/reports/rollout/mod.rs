@@ -5,6 +5,7 @@
 //! step.
 
 pub(crate) mod chosen_nodes;
+mod cordoned_node;
 mod screen;
 mod steps;
 #[cfg(test)]
@@ -17,6 +18,7 @@ use jiff::Timestamp;
 use kube::ResourceExt;
 use serde::Serialize;
 
+use self::cordoned_node::NO_LINK;
 use crate::{
     api::{
         Condition, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
@@ -89,7 +91,8 @@ struct SelectionProgress {
 #[serde(rename_all = "camelCase")]
 pub(crate) struct RolloutReport {
     pub(crate) state: RolloutPhase,
-    /// The policies and pools. Other objects appear only if they have not finished.
+    /// The policies and pools. Other objects appear only if they have not finished, or if they
+    /// are cordoned nodes that can serve pods.
     pub(crate) objects: Vec<ObjectProgress>,
     /// The number of unfinished nodes that `objects` leaves out.
     pub(crate) unlisted_nodes: usize,
@@ -153,6 +156,8 @@ impl RolloutReport {
             RolloutPhase::Complete => 2,
             // The kubelet repeats a failed pull after 10 seconds, and again after 20.
             RolloutPhase::Failed if self.deciding().any(|it| it.reason == POD_CANNOT_START) => 45,
+            // The config daemon reports a new link with its next poll, after up to 30 seconds.
+            RolloutPhase::Failed if self.deciding().all(|it| it.reason == NO_LINK) => 60,
             // After an installation, a policy selects no node until the node states exist.
             RolloutPhase::Failed => 10,
         };

@@ -33,6 +33,11 @@ impl Report for RolloutReport {
                 RolloutPhase::Complete if objects.is_empty() && self.selectors.is_empty() => {
                     ColoredText::good("The rollout is complete, and there is no policy.")
                 }
+                RolloutPhase::Complete
+                    if self.listed_nodes == objects.len() && !objects.is_empty() =>
+                {
+                    ColoredText::good("The node can serve pods.")
+                }
                 RolloutPhase::Complete => ColoredText::good("The rollout is complete."),
                 RolloutPhase::Waiting => ColoredText::warn("The rollout has not ended."),
                 RolloutPhase::Failed => ColoredText::bad("The rollout has failed."),

@@ -14,15 +14,41 @@ pub(super) struct CordonFacts {
     pub(super) has_settings: bool,
     /// The upstream operator has begun the drain of the node, so its cordon is ours.
     pub(super) is_adopted: bool,
-    /// Only a drain brings the VFs of the node back, so no cordon delays it.
-    pub(super) has_lost_vfs: bool,
+    pub(super) exemption: CordonExemption,
     pub(super) is_marked_as_ours: bool,
+    pub(super) is_control_plane: bool,
+    /// The identity of the Node that `lasting` and `schedulable` describe.
+    pub(super) node: u32,
+    pub(super) schedulable: SeenSchedulable,
+}
+
+/// Says if the cordons of others count against the request of a node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum CordonExemption {
+    #[default]
+    None,
+    /// Only drains count.
+    Drain,
+    /// The same, but cordons count between nodes of the control plane, because etcd could lose its
+    /// quorum.
+    Reboot,
+}
+
+/// The last time at which this leader has seen the Node without a cordon.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum SeenSchedulable {
+    #[default]
+    Never,
+    WhileJoining,
+    Later,
 }
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct SeenCordon {
     pub(super) since: Timestamp,
     pub(super) has_joined: bool,
+    /// Neither the taint nor this leader knows the beginning of the cordon.
+    pub(super) has_unknown_age: bool,
     /// The cordon has lacked `cordoned-by` at some time.
     pub(super) was_foreign: bool,
     /// `None` once the cordon is old.
@@ -54,6 +80,7 @@ impl CordonFacts {
             node,
             is_only_reason,
             is_handed_over: self.is_handed_over(),
+            is_control_plane: self.is_control_plane,
         })
     }
 
@@ -69,4 +96,5 @@ pub(super) struct CountedCordon<'a> {
     /// True if the node counts for no other reason.
     pub(super) is_only_reason: bool,
     pub(super) is_handed_over: bool,
+    pub(super) is_control_plane: bool,
 }

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 
 use super::{
     DrainBudget, DrainGroup, DrainNode, SharedName,
-    cordon_facts::{CordonFacts, CountedCordon, SeenCordon},
+    cordon_facts::{CordonExemption, CordonFacts, CountedCordon, SeenCordon, SeenSchedulable},
 };
 use crate::{
     base::time::{after, span},
@@ -29,7 +29,12 @@ impl DrainGroup<'_> {
     ) -> impl Iterator<Item = CountedCordon<'s>> {
         let facts = &node.cordon;
         let is_exempt = move |other: &CountedCordon<'_>| {
-            facts.has_lost_vfs
+            let is_ignored = match facts.exemption {
+                CordonExemption::None => false,
+                CordonExemption::Drain => true,
+                CordonExemption::Reboot => !(facts.is_control_plane && other.is_control_plane),
+            };
+            is_ignored
                 || **other.node == *name && facts.lasting.is_some()
                 || other.is_handed_over && facts.is_handed_over()
         };
@@ -54,17 +59,33 @@ impl DrainBudget {
             if node.cordon.is_none() && facts.is_foreign() && facts.counts_while_lasting() {
                 facts.ended_counts_until = Some(Box::new(after(now, AFTER_CORDON)));
             }
-            let seen = facts.lasting.as_ref().map_or(now, |it| it.since);
-            let was_foreign = facts.lasting.as_ref().is_some_and(|it| it.was_foreign);
+            if std::mem::replace(&mut facts.node, node.identity) != node.identity {
+                (facts.lasting, facts.schedulable) = (None, SeenSchedulable::Never);
+            }
+            let earlier = facts.lasting.as_deref().copied();
             facts.lasting = node.cordon.as_ref().map(|cordon| {
-                let since = cordon.since(seen);
+                let since = cordon.since(earlier.map_or(now, |it| it.since));
+                let has_unknown_age =
+                    !cordon.has_time() && facts.schedulable == SeenSchedulable::Never;
                 Box::new(SeenCordon {
                     since,
-                    has_joined: cordon.has_joined(seen),
-                    was_foreign: was_foreign || !node.is_cordoned_by_operator(),
+                    has_joined: node.is_joining(since)
+                        && facts.schedulable != SeenSchedulable::Later
+                        || has_unknown_age && earlier.is_some_and(|it| it.has_joined),
+                    has_unknown_age,
+                    was_foreign: earlier.is_some_and(|it| it.was_foreign)
+                        || !node.is_cordoned_by_operator(),
                     counts_until: Some(after(since, timeout)).filter(|end| now < *end),
                 })
             });
+            if !node.is_cordoned() {
+                facts.schedulable = if node.is_joining(now) {
+                    SeenSchedulable::WhileJoining
+                } else {
+                    SeenSchedulable::Later
+                };
+            }
+            facts.is_control_plane = node.is_control_plane();
             facts.is_marked_as_ours = node.is_cordoned_by_operator();
         })
     }
@@ -86,19 +107,49 @@ impl DrainBudget {
         next
     }
 
-    /// Ends the times of a node that have passed. Returns the nodes to reconcile, and the delay
-    /// until the next time ends.
+    /// Records which cordons count against the request of a node. Returns the nodes to reconcile.
+    pub(crate) fn set_exemption(
+        &mut self,
+        name: &str,
+        exemption: CordonExemption,
+    ) -> Vec<SharedName> {
+        let Some(node) = self.nodes.get_mut(name) else {
+            return Vec::new();
+        };
+        // The budget may have chosen this node as the next one, for an exemption that has ended.
+        let before = std::mem::replace(&mut node.cordon.exemption, exemption);
+        if before == exemption || before == CordonExemption::None {
+            return Vec::new();
+        }
+        self.next_nodes()
+    }
+
+    /// Returns true if a cordon counts in the pool of a node.
+    pub(crate) fn has_counted_cordon(&self, name: &str) -> bool {
+        let groups = self.nodes.get(name).map(|it| &it.groups);
+        let mut nodes = self.nodes.values();
+        nodes.any(|it| it.cordon.counts() && Some(&it.groups) == groups)
+    }
+
+    /// Returns true if this leader has seen the present cordon without `cordoned-by`.
+    pub(crate) fn was_cordon_foreign(&self, name: &str) -> bool {
+        let cordon = || self.nodes.get(name)?.cordon.lasting.as_deref();
+        cordon().is_some_and(|it| it.was_foreign)
+    }
+
+    /// Ends the times of a node that have passed. `is_new` is true for a young Node that has never
+    /// offered VFs. Returns the nodes to reconcile, and the delay until the next time ends.
     pub(crate) fn follow_cordon(
         &mut self,
         name: &str,
-        has_lost_vfs: bool,
+        is_new: bool,
         now: Timestamp,
     ) -> (Vec<SharedName>, Option<Duration>) {
         let mut next_end = None;
         let next = self.change_cordon(name, |facts| {
-            facts.has_lost_vfs = has_lost_vfs;
             facts.ended_counts_until.take_if(|end| **end <= now);
             let lasting = facts.lasting.as_mut().and_then(|it| {
+                it.has_joined |= it.has_unknown_age && is_new;
                 it.counts_until.take_if(|end| *end <= now);
                 it.counts_until
             });

@@ -16,6 +16,7 @@ use std::{
 
 use jiff::Timestamp;
 
+pub(crate) use self::cordon_facts::CordonExemption;
 use self::cordon_facts::{CordonFacts, CountedCordon};
 use super::foreign_cordon::describe_counted;
 use crate::{

@@ -60,6 +60,8 @@ pub(crate) struct RolloutMember<'a> {
     pub(crate) is_down: bool,
     /// True if a person or another program has cordoned the Node.
     pub(crate) has_foreign_cordon: bool,
+    /// True if somebody has handed such a cordon over, so that no window holds the node.
+    pub(crate) is_handed_over: bool,
     /// True if the cluster autoscaler is about to delete the Node.
     pub(crate) is_leaving: bool,
 }

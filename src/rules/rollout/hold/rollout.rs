@@ -115,7 +115,7 @@ fn decide_node(
     }
     // A window protects pods, so it holds a drained node only if more of them would have to leave.
     let evicts_more = member.has_partial_drain && needs_drain;
-    let hold = if member.is_draining_or_drained && !evicts_more {
+    let hold = if member.is_draining_or_drained && !evicts_more || member.is_handed_over {
         current
             .hold(&member.pools, needs_drain)
             .filter(|(hold, _)| hold.reason.is_pause())

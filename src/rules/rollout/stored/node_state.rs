@@ -23,7 +23,10 @@ use crate::{
             reboots::is_partial_drain,
             restart_duty::RestartDuty,
         },
-        model::{KeptSpec, NodeSummary, host_settings::HostSettings, nic_selector::Nic},
+        model::{
+            KeptSpec, NodeSummary, daemon_settings::DaemonSettings, host_settings::HostSettings,
+            nic_selector::Nic,
+        },
         node_state::{ConfiguredNics, ResourceNames, host::StoredHost},
         rollout::{
             conditions::{StoredConditions, changed_at},
@@ -356,6 +359,29 @@ impl NodeStateSummary {
             hash: self.written.spec_hash,
             host: self.written.host.clone(),
         })
+    }
+
+    /// Returns true if the Node offers a VF of the spec.
+    pub(crate) fn is_offered_by(&self, node: &NodeSummary) -> bool {
+        let mut resources = self.written.resources.iter();
+        resources.any(|it| node.offered(None, it) > Some(0))
+    }
+
+    /// Returns true if the Node offers VFs, or has done so.
+    pub(crate) fn has_offered_vfs(&self, node: &NodeSummary) -> bool {
+        let record = self.conditions.verdict.offers.as_deref();
+        self.is_offered_by(node)
+            || record.is_some_and(|it| it.node == node.identity && !it.offers.is_empty())
+    }
+
+    /// Returns true if somebody has handed a cordon over, which asks for the pending change now.
+    /// The operator lifts its own cordons before it ends their drains.
+    pub(crate) fn is_handed_over(&self, node: &NodeSummary, settings: DaemonSettings) -> bool {
+        let view = self.view();
+        node.is_cordoned()
+            && node.is_cordoned_by_operator()
+            && !is_draining_or_drained(view.current)
+            && !(view.external || view.is_stale || settings.disables_drain)
     }
 
     /// Returns true if the report lacks a NIC, so that the operator will remove that NIC from the

@@ -220,6 +220,7 @@ fn exchange_names(world: &Rc<World>, server: &Rc<Server>) -> bool {
         let left = intent.resources(&server.name, &truth.nics);
         lost.retain(|resource, count| left.get(resource) < Some(count));
         truth.lost_by_rename.extend(lost);
+        truth.has_exchanged_names = true;
         truth.rebuilt_at = Some(Instant::now());
     });
     true

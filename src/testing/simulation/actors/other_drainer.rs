@@ -1,12 +1,17 @@
 //! The people and programs that drain and reboot nodes. They know nothing of the operator.
 
-use std::time::Duration;
+use std::{rc::Rc, time::Duration};
 
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 
-use super::{administrator::act, kubelet::key, server::Server};
+use super::{
+    administrator::act,
+    kubelet::key,
+    server::{Membership, Server},
+};
 use crate::testing::simulation::{
+    checks::{deadlocks, settled},
     objects::{CORDONED_BY, NODES, ObjectFields, PODS, annotation_patch, is_workload},
     world::World,
 };
@@ -25,6 +30,67 @@ pub(crate) enum Drainer {
     /// Reboots the node, and waits for its VFs before the uncordon. If a condition asks for it, a
     /// person hands the cordon over.
     Script,
+    /// Adds the taint of a cordon without a time, drains the node, and keeps it for a long time.
+    Medik8s,
+    /// Drains the node, and hands its cordon over for the pending change.
+    Technician,
+}
+
+/// Begins a rollout beside one of the programs that a pinned seed does not know.
+pub(crate) async fn disturb_with_maintenance(world: &World) {
+    let reserved = |it: &&Rc<Server>| it.truth().membership == Membership::Reserved;
+    match (world.servers.iter().find(reserved), world.random.index(3)) {
+        (Some(new), _) => {
+            if world.random.percent(60) {
+                edit(world, 0, true).await;
+                settled::wait(world).await;
+            }
+            surge(world, &world.some_server(), new).await;
+        }
+        (None, 0) => {
+            let has_reboot = world.random.percent(30);
+            tokio::join!(edit(world, 1, has_reboot), cordon_all(world));
+        }
+        (None, 1) => disturb_with(world, Drainer::Medik8s).await,
+        (None, _) => disturb_with(world, Drainer::Technician).await,
+    }
+}
+
+/// An upgrade that adds a server before it drains one. The other nodes have no room, so the budget
+/// of an application keeps its last pod until the new server offers VFs.
+pub(crate) async fn surge(world: &World, old: &Server, new: &Server) {
+    world.journal.count("phase: an upgrade adds a node first");
+    new.change(|truth| truth.membership = Membership::Member);
+    world.stay_active_for(new.pace.boot);
+    new.wait_until(|| world.node(new).is("Ready")).await;
+    cordon(world, old);
+    let has_vfs = new.wait_until(|| !new.truth().offered.is_empty());
+    tokio::select! {
+        biased;
+        _ = timeout(PATIENCE, has_vfs) => {}
+        () = deadlocks::check_awaited(world, new) => {}
+    }
+    drain(world, old).await;
+    uncordon(world, old);
+}
+
+/// A person who cordons all nodes before a migration, and leaves their pods.
+async fn cordon_all(world: &World) {
+    world.journal.count("phase: a person cordons all nodes");
+    world.members().for_each(|it| cordon(world, it));
+    sleep(world.random.seconds(300..=3000)).await;
+    world.members().for_each(|it| uncordon(world, it));
+}
+
+/// Changes all policies after a moment. With a Mellanox NIC, more VFs change the firmware.
+async fn edit(world: &World, more_vfs: u64, toggles_vfio: bool) {
+    sleep(world.random.seconds(0..=40)).await;
+    act(world, "change all policies", |_, intent| {
+        for policy in intent.policies.values_mut() {
+            policy.settings.num_vfs += more_vfs;
+            policy.settings.is_vfio ^= toggles_vfio;
+        }
+    });
 }
 
 /// Begins a rollout, and lets another program take the nodes in turn meanwhile.
@@ -36,17 +102,12 @@ pub(crate) async fn disturb_rollout(world: &World) {
         Drainer::Upgrade,
         Drainer::Script,
     ]);
-    let toggles_vfio = random.percent(30);
-    let edit = async {
-        sleep(random.seconds(0..=40)).await;
-        // With a Mellanox NIC, this changes the firmware.
-        act(world, "request one more VF", |_, intent| {
-            for policy in intent.policies.values_mut() {
-                policy.settings.num_vfs += 1;
-                policy.settings.is_vfio ^= toggles_vfio;
-            }
-        });
-    };
+    disturb_with(world, drainer).await;
+}
+
+async fn disturb_with(world: &World, drainer: Drainer) {
+    let random = &world.random;
+    let edit = edit(world, 1, random.percent(30));
     let drains = async {
         let mut left: Vec<_> = world.members().collect();
         while !left.is_empty() {
@@ -59,6 +120,21 @@ pub(crate) async fn disturb_rollout(world: &World) {
     tokio::join!(edit, drains);
 }
 
+pub(crate) fn cordon(world: &World, server: &Server) {
+    let patch = json!({ "spec": { "unschedulable": true } });
+    let writer = world.api.writer("other-drainer");
+    writer.merge(NODES, &server.name, &patch);
+}
+
+/// Sends the two writes of Medik8s.
+pub(crate) fn cordon_without_time(world: &World, server: &Server) {
+    let taint = json!({ "key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule" });
+    let patch = json!({ "spec": { "taints": [taint] } });
+    let writer = world.api.writer("other-drainer");
+    writer.merge(NODES, &server.name, &patch);
+    cordon(world, server);
+}
+
 /// Cordons a node, and waits until its pods are gone. Returns true if it was cordoned before.
 pub(crate) async fn drain(world: &World, server: &Server) -> bool {
     let name = &server.name;
@@ -67,7 +143,7 @@ pub(crate) async fn drain(world: &World, server: &Server) -> bool {
         .journal
         .step("other drainer", format_args!("drains {name}"));
     let was_cordoned = world.node(server).is_cordoned();
-    writer.merge(NODES, name, &json!({ "spec": { "unschedulable": true } }));
+    cordon(world, server);
     let mut pods = world.pods_on(name);
     pods.retain(|it| is_workload(it));
     for pod in &pods {
@@ -115,8 +191,28 @@ impl Drainer {
             .journal
             .count(format!("phase: {self:?} drains a node"));
         let had_vfs = !server.truth().offered.is_empty();
+        let is_free = !world.node(server).is_cordoned();
+        if self == Self::Medik8s && is_free {
+            cordon_without_time(world, server);
+            if world.random.percent(30) {
+                world.operator.stop();
+            }
+        }
         let was_cordoned = drain(world, server).await;
-        if self == Self::Administrator {
+        if self == Self::Technician {
+            sleep(world.random.seconds(0..=300)).await;
+            if is_free {
+                world.journal.count("phase: a person hands a cordon over");
+                hand_over(world, server);
+            }
+            let is_taken = || world.node(server).has_annotation(CORDONED_BY);
+            timeout(PATIENCE, server.wait_until(|| !is_taken()))
+                .await
+                .ok();
+            if is_taken() {
+                return;
+            }
+        } else if matches!(self, Self::Administrator | Self::Medik8s) {
             sleep(world.random.seconds(60..=2400)).await;
         } else {
             server.wait_until(is_up).await;

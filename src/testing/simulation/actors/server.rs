@@ -99,6 +99,8 @@ pub(crate) enum Membership {
     Member,
     /// The server can join the cluster later.
     Spare,
+    /// The server joins when an upgrade needs it.
+    Reserved,
     /// The Node is deleted, and the server does not return.
     Removed,
 }
@@ -138,6 +140,9 @@ pub(crate) struct ServerTruth {
     pub(crate) is_uncordoned_early: bool,
     /// The beginning of a cordon that a person or another program has set.
     pub(crate) foreign_cordon_since: Option<Instant>,
+    /// A person has handed that cordon over to the operator.
+    pub(crate) is_handed_over: bool,
+    pub(crate) has_exchanged_names: bool,
     /// The number of times that the config daemon has requested a drain.
     pub(crate) drain_requests: u32,
     pub(crate) drain_use: DrainUse,

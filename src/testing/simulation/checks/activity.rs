@@ -144,7 +144,13 @@ impl NodeActivity {
         let hands_over = !is_by_operator(change)
             && change.after.has_annotation(CORDONED_BY)
             && !change.before.has_annotation(CORDONED_BY);
-        self.is_handed_over = self.node.is_cordoned() && (self.is_handed_over || hands_over);
+        let was_handed_over = self.is_handed_over;
+        self.is_handed_over = self.node.is_cordoned()
+            && self.node.has_annotation(CORDONED_BY)
+            && (was_handed_over || hands_over);
+        if self.is_handed_over != was_handed_over {
+            server.change(|truth| truth.is_handed_over = self.is_handed_over);
+        }
         self.has_our_cordon =
             self.node.is_cordoned() && (self.has_our_cordon || is_cordon_by_operator(change));
         let is_complete = |state: &Value| state.annotation(CURRENT_STATE) == DRAIN_COMPLETE;

@@ -120,9 +120,12 @@ fn is_all_well(world: &World) -> bool {
         // The operator reports an evicted pod that needs more than 90 seconds to stop.
         let waits_for_slow_pod =
             server.pace.has_slow_pods && world.state(server).annotation(CURRENT_STATE) == DRAINING;
+        let has_other_port = server.truth().has_exchanged_names
+            && !impairments::reported(&world.state(server), "OtherPort").is_empty();
         server.truth().is_undisturbed()
             && impairments::lost_pods(world, server).is_empty()
             && !waits_for_slow_pod
+            && !has_other_port
             && !may_be_kept_from_move(world, server)
             && is_healthy(world, server)
     };

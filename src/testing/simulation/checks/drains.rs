@@ -1,6 +1,8 @@
 //! The checks of the beginning of a drain: the limit of its pool, and the holds.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
+
+use serde_json::Value;
 
 use super::{
     Check,
@@ -11,7 +13,7 @@ use super::{
 use crate::testing::{
     fake_api::ObjectChange,
     simulation::{
-        actors::kubelet::requested_resource,
+        actors::{agents::has_vf, kubelet::requested_resource, server::Server},
         intent::Intent,
         journal::describe,
         objects::{DESIRED_STATE, ObjectFields, REBOOT_REQUIRED, is_workload},
@@ -35,7 +37,7 @@ pub(super) fn check_write(world: &World, activity: &Activity, change: &ObjectCha
         && change.after.annotation(DESIRED_STATE) != REBOOT_REQUIRED
         && !pods
             .iter()
-            .any(|it| is_workload(it) && requested_resource(it).is_some());
+            .any(|it| has_vf(server, it) || is_workload(it) && requested_resource(it).is_some());
     let is_full = |counts: &dyn Fn(&str) -> bool| {
         let is_counted = |other: &str| activity.nodes[other].is_unavailable() || counts(other);
         intents
@@ -50,6 +52,7 @@ pub(super) fn check_write(world: &World, activity: &Activity, change: &ObjectCha
     if is_cordon_by_operator(change)
         && !seen.has_drain_acted
         && !has_lost_vfs
+        && !awaits_first_vfs(world, activity, server)
         && !is_full(&|_| false)
         && is_full(&|other| has_young_cordon(world, other))
     {
@@ -74,6 +77,23 @@ pub(super) fn check_write(world: &World, activity: &Activity, change: &ObjectCha
         };
         world.journal.fail(Check::Holds, rule, describe(change));
     }
+}
+
+/// Returns true if a server offers none of the VFs of its spec, and is new or has no pod to lose.
+fn awaits_first_vfs(world: &World, activity: &Activity, server: &Server) -> bool {
+    let state = world.state(server);
+    let wanted = specs::settings(&state["spec"]);
+    let is_offered = |resource| server.truth().offered.contains_key(&resource);
+    let reboots = state.annotation(DESIRED_STATE) == REBOOT_REQUIRED;
+    let leaves =
+        |pod: &Arc<Value>| is_workload(pod) && (reboots || requested_resource(pod).is_some());
+    let is_new = is_within(
+        activity.nodes[&server.name].registered_at,
+        Duration::from_mins(31),
+    );
+    !wanted.is_empty()
+        && !wanted.iter().any(|(_, it)| is_offered(it.full_resource()))
+        && (is_new || !world.pods_on(&server.name).iter().any(leaves))
 }
 
 /// Returns true if the operator must know that somebody else works on a node with VFs.

@@ -35,6 +35,12 @@ use crate::{
 /// drain.
 pub(super) fn is_held(world: &World, node: &str, is_drain: bool) -> bool {
     let moments = [time::now(), time::before(time::now(), HOLD_GRACE)];
+    if world
+        .server(node)
+        .is_some_and(|it| it.truth().is_handed_over)
+    {
+        return is_paused(world, node);
+    }
     world
         .intents_with_holds_within(HOLD_GRACE)
         .iter()

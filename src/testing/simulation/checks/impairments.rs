@@ -69,7 +69,12 @@ pub(crate) fn check_reports(world: &World, server: &Server) {
         .iter()
         .any(|it| it.blocks_move(&server.name, runs_dra));
     let is_unmoved = !reported(&state, "NotMoved").is_empty();
+    let has_other_port = !reported(&state, "OtherPort").is_empty();
     let rules = [
+        (
+            has_other_port && !server.truth().has_exchanged_names,
+            "a resource that has kept its port is reported",
+        ),
         (
             is_unmoved && !cannot_move,
             "a node that can move is reported",
@@ -83,7 +88,8 @@ pub(crate) fn check_reports(world: &World, server: &Server) {
             "the reported link is not that of the server",
         ),
         (
-            state.is("Impaired") != (lacks_link || !lost.is_empty() || is_unmoved),
+            state.is("Impaired")
+                != (lacks_link || !lost.is_empty() || is_unmoved || has_other_port),
             "the condition Impaired does not match the server",
         ),
         (!state.is("Ready"), "a cable or a pod makes a node unready"),

@@ -7,6 +7,7 @@
 pub(super) mod activity;
 mod causes;
 pub(super) mod commands;
+pub(super) mod deadlocks;
 pub(super) mod delays;
 mod drains;
 pub(super) mod gaps;
@@ -76,6 +77,8 @@ pub(crate) enum Check {
     /// A pod that has lost its VF is restarted or reported, and no pod with its VFs is. A lost link
     /// is reported until it is back. See `impairments`.
     Impairments,
+    /// Another program and the operator never wait for each other. See `deadlocks`.
+    Deadlocks,
     /// A seed runs to its end.
     NoPanic,
 }

@@ -28,7 +28,7 @@ use crate::testing::simulation::{
     world::World,
 };
 
-fn waits_for_uncordon(world: &World, server: &Server) -> bool {
+pub(super) fn waits_for_uncordon(world: &World, server: &Server) -> bool {
     let state = world.state(server);
     state.condition("Causes")["message"]
         .text()
@@ -36,7 +36,7 @@ fn waits_for_uncordon(world: &World, server: &Server) -> bool {
 }
 
 /// Keeps the next change of a server from ending until the repair.
-fn hang(world: &Rc<World>, server: &Rc<Server>) {
+pub(super) fn hang(world: &Rc<World>, server: &Rc<Server>) {
     disturb(world, server, None, |truth, is_on| {
         truth.fault = is_on.then_some(ServerFault::Hangs);
     });

@@ -61,7 +61,7 @@ pub(super) fn set_limit(intent: &mut Intent, max_unavailable: usize) {
     intent.pools.get_mut(POOL).unwrap().max_unavailable = Some(max_unavailable);
 }
 
-fn close_window(intent: &mut Intent) {
+pub(super) fn close_window(intent: &mut Intent) {
     let closes = "2030-01-06T23:00:00Z".parse().unwrap();
     assert!(closes < time::now());
     intent.holds.window = Some(Window {

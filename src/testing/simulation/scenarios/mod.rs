@@ -2,6 +2,7 @@
 //! tests of one subject.
 
 mod foreign_cordons;
+mod hand_overs;
 mod in_use;
 mod incidents;
 mod kept_pause;
@@ -21,4 +22,5 @@ mod slips;
 mod stored_hashes;
 mod systemd_mode;
 mod timers;
+mod upgrades;
 mod verdicts;

@@ -10,7 +10,7 @@ use tokio::{
     time::sleep,
 };
 
-use super::pinned::is_pinned;
+use super::pinned::{REPEATED_WORK, is_pinned};
 use crate::{
     base::time,
     testing::{
@@ -38,6 +38,15 @@ use crate::{
 const ACCIDENT_STREAM: u64 = 20680;
 /// The same for the version 1.7 of the config daemon.
 const FLEET_STREAM: u64 = 17;
+/// The same for upgrades that add a node, for Medik8s and for hand-overs.
+const MAINTENANCE_STREAM: u64 = 138;
+
+/// Returns true if a seed has those programs. They would change the course of a pinned seed.
+pub(super) fn has_maintenance(seed: u64) -> bool {
+    !is_pinned(seed)
+        && !REPEATED_WORK.contains(&seed)
+        && Random::new(seed ^ MAINTENANCE_STREAM).percent(50)
+}
 
 /// Runs a future in virtual time, which begins at the same moment in each run.
 pub(crate) fn in_virtual_time<T>(run: impl Future<Output = T>) -> T {
@@ -83,6 +92,15 @@ pub(crate) fn choose(seed: u64, detail: Detail) -> Rc<World> {
     let has_accidents = Random::new(seed ^ ACCIDENT_STREAM).percent(70);
     if has_accidents {
         add_risks(&random, has_mellanox, &mut servers, &mut intent);
+    }
+    let maintenance = Random::new(seed ^ MAINTENANCE_STREAM).fork();
+    if has_maintenance(seed) && maintenance.percent(35) {
+        let added = server(servers.len(), has_mellanox, maintenance.fork());
+        added.leave(Membership::Reserved);
+        intent
+            .zones
+            .insert(added.name.clone(), maintenance.pick(&ZONES));
+        servers.push(added);
     }
     if seed % 5 == 4 {
         for server in &mut servers {

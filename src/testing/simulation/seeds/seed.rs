@@ -12,7 +12,8 @@ use tokio::{
 };
 
 use super::{
-    cluster, late_watches,
+    cluster::{self, has_maintenance},
+    late_watches,
     mistakes::{self, MISTAKES},
     planned_changes, renames, resets,
     situations::SituationSearch,
@@ -86,6 +87,10 @@ pub(crate) fn run(seed: u64, detail: Detail) -> SeedResult {
         }
         if world.random.percent(40) {
             other_drainer::disturb_rollout(&world).await;
+            check_settled(&world, &activity).await;
+        }
+        if has_maintenance(seed) {
+            other_drainer::disturb_with_maintenance(&world).await;
             check_settled(&world, &activity).await;
         }
         if world.random.percent(50) {

@@ -4,7 +4,7 @@ use super::Problems;
 use crate::{
     api::{
         causes::{Cause, OF_READY, PODS_NOT_READY},
-        condition::{DRAINING, NODES_STALLED, READY},
+        condition::{DRAINING, HOLDING_UPDATE, NODES_STALLED, READY},
         condition_reason::{DRAIN_BLOCKED, PLANNED_WAITS},
     },
     cli::{input::cluster::Readable, reports::status::node_findings::explain_first},
@@ -93,6 +93,12 @@ impl Problems<'_> {
             self.add(
                 format!("the operator cannot drain nodes: {}", draining.message),
                 format!("the operator tries again. For the obstacle on one node: {next}"),
+            );
+        }
+        if let Some(update) = condition(HOLDING_UPDATE).filter(|it| it.status == "True") {
+            self.add(
+                update.message.clone(),
+                "for the state of the update: kubectl get machineconfigpools".to_owned(),
             );
         }
         if let Some(stalled) = condition(NODES_STALLED).filter(|it| it.status == "True")

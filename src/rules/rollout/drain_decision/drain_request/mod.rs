@@ -90,7 +90,7 @@ pub(crate) struct RequestObstacles {
     pub(crate) looping_node: Option<Box<str>>,
     /// The wait of a reboot for the end of a foreign cordon.
     pub(crate) cordon: Option<NodeWait>,
-    /// True if somebody else has cordoned the node, and the drain would neither evict a pod nor
+    /// True if somebody else has cordoned the node, no pod has a VF, and the drain would not
     /// reboot the node. Such a drain takes nothing from the pool.
     pub(crate) needs_no_place: bool,
 }

@@ -9,8 +9,8 @@ use crate::{
     base::text::ShortList,
     rules::{
         drain::{
-            DRAIN_REQUIRED, DrainDenial, DrainRequest, DrainStep, NodeDrainView, TimeLimit,
-            find_next_step, pause::PoolPause, protocol::has_drain_request,
+            CordonExemption, DRAIN_REQUIRED, DrainDenial, DrainRequest, DrainStep, NodeDrainView,
+            TimeLimit, find_next_step, pause::PoolPause, protocol::has_drain_request,
         },
         model::{
             NodeSummary, allocation::NodeAllocation, daemon_settings::DaemonSettings,
@@ -34,6 +34,8 @@ pub(crate) struct DrainFacts<'a> {
     pub(crate) resource_prefix: &'a str,
     /// The phase of the node, if it is judged.
     pub(crate) phase: Option<NodePhase>,
+    /// The phase is about the present spec.
+    pub(crate) is_spec_judged: bool,
     /// The beginning of a loop of reboots for the present spec.
     pub(crate) loops_since: Option<Option<Timestamp>>,
     /// A new config has no config daemon yet.
@@ -41,7 +43,11 @@ pub(crate) struct DrainFacts<'a> {
     /// Kubernetes will delete the node state, because its config is deleted.
     pub(crate) has_deleted_owner: bool,
     pub(crate) is_only_node: bool,
+    /// The Node is younger than the progress timeout.
+    pub(crate) is_young: bool,
     pub(crate) has_foreign_cordon: bool,
+    /// This leader has seen the cordon without `cordoned-by`.
+    pub(crate) was_cordon_foreign: bool,
     /// The node has a foreign cordon, and has not joined with it.
     pub(crate) forbids_reboot: bool,
     /// The pool that the node has left during its drain.
@@ -62,10 +68,12 @@ pub(crate) enum Inquiry {
     TimeLimit(Option<Timestamp>),
     LastReboot,
     Move,
+    /// Checks if a cordon counts in the pool of the node.
+    Cordons,
     /// Claims a share of the budget.
-    Claim,
+    Claim(CordonExemption),
     /// Checks if the budget still allows the share of the node.
-    Share,
+    Share(CordonExemption),
     /// Lets new lists confirm that nothing holds the drain.
     Lists,
     /// Pauses the MachineConfigPool.
@@ -91,6 +99,7 @@ pub(crate) struct Answers {
     pub(crate) time_limit: Option<Option<(TimeLimit, Duration)>>,
     pub(crate) last_reboot: Option<Option<Timestamp>>,
     pub(crate) moving: Option<MoveAnswer>,
+    pub(crate) has_cordons: Option<bool>,
     pub(crate) share: Option<Result<(), DrainDenial>>,
     /// `Some(None)` if the lists have failed.
     pub(crate) is_confirmed: Option<Option<bool>>,
@@ -103,6 +112,10 @@ pub(crate) struct Answers {
 pub(crate) struct Comparison {
     /// The node may get another spec in a moment, for example after a revert.
     pub(crate) is_running: bool,
+    /// The node may have a change that is not in its node state yet.
+    pub(crate) has_change: bool,
+    /// The wait of that change, or of the drain.
+    pub(crate) hold: Option<NodeWait>,
     pub(crate) has_unread_spec: bool,
     /// A node that reboots in a loop with the same settings.
     pub(crate) looping_node: Option<Box<str>>,
@@ -115,6 +128,8 @@ pub(crate) struct VfPods {
     pub(crate) users: ShortList,
     /// True if a drain evicts at least one of the pods in `users`.
     pub(crate) can_evict: bool,
+    /// True if a drain for a reboot evicts at least one pod.
+    pub(crate) can_evict_any: bool,
     /// The name of a pod of the device plugin or of the driver.
     pub(crate) program: Option<Box<str>>,
 }
@@ -191,6 +206,20 @@ impl<'a> DrainFacts<'a> {
             && node.allocation().step.is_none()
             && state.drain_request(Some(node)) == Some(DRAIN_REQUIRED)
             && self.has_foreign_cordon
+    }
+
+    pub(super) fn is_handed_over(&self) -> bool {
+        let (node, state) = self.objects();
+        state.is_handed_over(node, self.request.settings)
+    }
+
+    /// Returns true if a drain for this request leaves the pods without VFs on the node.
+    pub(super) fn is_partial(&self, kind: DrainRequest) -> bool {
+        kind == DrainRequest::Drain && !self.expects_reboot()
+    }
+
+    pub(super) fn comparison(&self) -> Result<&Comparison, Inquiry> {
+        self.answers.comparison.as_ref().ok_or(Inquiry::Comparison)
     }
 
     pub(super) fn pods(&self) -> Result<&VfPods, Inquiry> {

@@ -6,6 +6,7 @@
 mod decision;
 mod draining;
 mod facts;
+mod hand_over;
 mod moving;
 mod request;
 mod resting;
@@ -31,8 +32,9 @@ const GUARDS: &[(&str, Guard)] = &[
     ("reboot expected", taking_back::reboot_expected),
     ("unprotected", taking_back::unprotected),
     ("uninitialized", resting::uninitialized),
+    ("hand-over", hand_over::before_request),
     ("finished", resting::finished),
-    ("refused hand-over", request::refused_hand_over),
+    ("refused hand-over", hand_over::with_request),
     ("request", request::answer),
     ("foreign cordon", draining::foreign_cordon),
     ("paused after uncordon", draining::paused_after_uncordon),

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use super::{DrainAction, DrainFacts, Guarded, Inquiry};
+use super::{DrainAction, DrainFacts, Guarded, Inquiry, hand_over};
 use crate::{
     api::event_reason::Reason,
     rules::{
         drain::{
-            DrainRequest, DrainStep, foreign_cordon::describe_reboot_wait, pause::PoolPause,
-            protocol::is_draining_or_drained,
+            CordonExemption, DrainRequest, DrainStep, foreign_cordon::describe_reboot_wait,
+            pause::PoolPause, protocol::is_draining_or_drained,
         },
         model::drain_timeout::TimeoutAction,
         rollout::{
@@ -33,32 +33,16 @@ const CORDONED_POD_CHECK: Duration = Duration::from_secs(15);
 const POOL_UPDATE: &str = "the node is cordoned while its MachineConfigPool is being updated, so \
     its reboot waits for the end of that update";
 
-fn has_request(facts: &DrainFacts<'_>) -> bool {
+pub(super) fn has_request(facts: &DrainFacts<'_>) -> bool {
     match facts.protocol_step() {
         DrainStep::Begin(_) => true,
         // If a reset has reached only the Node, the node state still has the request.
-        DrainStep::Idle | DrainStep::Unknown(_) => {
+        DrainStep::Idle | DrainStep::Unknown(_) | DrainStep::End { .. } => {
             !is_draining_or_drained(facts.request.state.drain_progress())
                 && facts.request.is_doubtful()
         }
         _ => false,
     }
-}
-
-/// Removes `cordoned-by` from a node whose drain has not begun, unless it hands a cordon over.
-pub(super) fn refused_hand_over(facts: &DrainFacts<'_>) -> Guarded {
-    let (node, _) = facts.objects();
-    if !node.is_cordoned_by_operator() || !has_request(facts) {
-        return Ok(None);
-    }
-    // Without a cordon, the annotation would make the next foreign one look like ours.
-    if !node.is_cordoned() {
-        return Ok(Some(DrainAction::ForgetCordon.into()));
-    }
-    let note = "the operator takes no cordon over while the MachineConfigPool of the node is being \
-        updated";
-    let refusal = || DrainAction::ForgetCordon.because(Reason::DrainWaiting, note);
-    Ok(facts.pool_update()?.is_some().then(refusal))
 }
 
 /// Begins the drain of a node, lets its request wait, or cancels it.
@@ -78,14 +62,16 @@ pub(super) fn answer(facts: &DrainFacts<'_>) -> Guarded {
         request.evidence = Some((reported, spec));
     }
     let (obstacles, again) = find_obstacles(facts, request.kind())?;
-    let comparison = answers.comparison.as_ref().ok_or(Inquiry::Comparison)?;
+    let comparison = facts.comparison()?;
     // A node does not wait after an administrator has chosen another action.
     let given_up = facts
         .time_limit(request.state.drain_given_up())?
         .filter(|(limit, left)| limit.timeout.action == TimeoutAction::GiveUp && !left.is_zero());
     let obstacles = RequestObstacles {
         given_up: given_up.map(|(limit, _)| limit.clone()),
-        is_comparing: comparison.is_running,
+        // One drain must serve the change that a window has held until the hand-over.
+        is_comparing: comparison.is_running
+            || facts.is_handed_over() && hand_over::awaits_spec(comparison),
         has_unread_spec: comparison.has_unread_spec,
         looping_node: comparison.looping_node.clone(),
         ..obstacles
@@ -103,6 +89,9 @@ pub(super) fn answer(facts: &DrainFacts<'_>) -> Guarded {
                 DrainAction::EndDoubt.again(Duration::ZERO)
             }
             RequestDecision::Wait(wait) => {
+                if let Some(refusal) = hand_over::refuse_for(facts, &wait) {
+                    return Ok(Some(refusal));
+                }
                 let again = match wait {
                     RequestWait::Canceling | RequestWait::Confirming | RequestWait::Incomplete => {
                         None
@@ -123,14 +112,42 @@ pub(super) fn decide(
     facts: &DrainFacts<'_>,
     request: &PendingRequest<'_>,
     obstacles: RequestObstacles,
-    share: Inquiry,
+    share: fn(CordonExemption) -> Inquiry,
 ) -> Result<RequestDecision, Inquiry> {
     let mut is_unknown = false;
     let decision = decide_request(request, obstacles, || {
         is_unknown = facts.answers.share.is_none();
         facts.answers.share.clone().unwrap_or(Ok(()))
     });
-    if is_unknown { Err(share) } else { Ok(decision) }
+    if is_unknown {
+        return Err(share(find_exemption(facts, request.kind())?));
+    }
+    Ok(decision)
+}
+
+/// Returns if the cordons of others count against a request. They do not if the program behind them
+/// can be waiting for the VFs of this node.
+fn find_exemption(facts: &DrainFacts<'_>, kind: DrainRequest) -> Result<CordonExemption, Inquiry> {
+    let (node, state) = facts.objects();
+    let is_partial = facts.is_partial(kind);
+    let evicts_nothing = || {
+        let pods = facts.pods()?;
+        Ok(!pods.can_evict && (is_partial || !pods.can_evict_any))
+    };
+    let has_cordons = || facts.answers.has_cordons.ok_or(Inquiry::Cordons);
+    let awaits_first_vfs =
+        state.written.resources.iter().next().is_some() && !state.is_offered_by(node);
+    let is_exempt = facts.request.has_lost_vfs
+        || awaits_first_vfs && (facts.is_young || has_cordons()? && evicts_nothing()?)
+        || is_partial
+            && node.foreign_cordon().is_some()
+            && facts.pool_update()?.is_none()
+            && evicts_nothing()?;
+    Ok(match (is_exempt, is_partial) {
+        (false, _) => CordonExemption::None,
+        (true, true) => CordonExemption::Drain,
+        (true, false) => CordonExemption::Reboot,
+    })
 }
 
 /// Returns the hold and the effect of a foreign cordon, and the delay after which one of them can
@@ -143,13 +160,12 @@ pub(super) fn find_obstacles(
     let (hold, mut again) = facts.answers.hold.clone().ok_or(Inquiry::Hold)?;
     let mut check_after = |delay: Duration| again = Some(again.map_or(delay, |it| it.min(delay)));
     let mut obstacles = RequestObstacles {
-        hold,
+        hold: hold.filter(|it| !(it.is_window() && facts.is_handed_over())),
         ..RequestObstacles::default()
     };
-    let is_partial = kind == DrainRequest::Drain && !facts.expects_reboot();
-    let is_window = |hold: &NodeWait| hold.reason == WaitReason::OutsideMaintenanceWindow;
+    let is_partial = facts.is_partial(kind);
     // A window does not hold a repair that harms no pod.
-    if obstacles.hold.as_ref().is_some_and(is_window)
+    if obstacles.hold.as_ref().is_some_and(NodeWait::is_window)
         && is_partial
         && !node.is_down
         && facts.request.has_lost_vfs
@@ -165,7 +181,7 @@ pub(super) fn find_obstacles(
     }
     let update = facts.pool_update()?;
     if is_partial {
-        obstacles.needs_no_place = update.is_none() && !facts.pods()?.can_evict;
+        obstacles.needs_no_place = update.is_none() && facts.pods()?.users.is_empty();
         if !obstacles.needs_no_place {
             check_after(CORDONED_POD_CHECK);
         }

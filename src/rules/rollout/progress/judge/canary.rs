@@ -39,6 +39,7 @@ impl NodeVerdict {
                 .is_some_and(|(policy, offers)| has_offered_policy(offers, &policy, node, state)),
             is_down: node.is_down,
             has_foreign_cordon: node.foreign_cordon().is_some(),
+            is_handed_over: state.is_handed_over(node, cluster.daemon_settings()),
             is_leaving: node.is_leaving(),
             has_partial_drain: state.has_partial_drain(),
             has_failed_in_systemd_mode: cluster.daemon_settings().uses_systemd

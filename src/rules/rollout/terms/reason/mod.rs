@@ -235,6 +235,10 @@ impl NodeWait {
         })
     }
 
+    pub(crate) fn is_window(&self) -> bool {
+        self.reason == WaitReason::OutsideMaintenanceWindow
+    }
+
     pub(crate) fn cause(&self) -> Cause {
         Cause {
             end: self.end,

@@ -1,0 +1,90 @@
+//! The guards for a cordon that somebody has handed over with `cordoned-by`. The operator applies
+//! the pending change and lifts the cordon, or gives the cordon back.
+
+use std::time::Duration;
+
+use super::{
+    Comparison, DrainAction, DrainDecision, DrainFacts, Guarded,
+    request::{answer, has_request},
+};
+use crate::{
+    api::event_reason::Reason,
+    rules::{
+        drain::DrainStep,
+        rollout::{
+            drain_decision::drain_request::RequestWait,
+            terms::{NodePhase, NodeWait},
+        },
+    },
+};
+
+/// The interval at which the controller checks if the node has applied its spec.
+const RESULT_CHECK: Duration = Duration::from_secs(1);
+const POOL_UPDATE: &str = "the MachineConfigPool of the node is being updated";
+
+/// Keeps the cordon until the node has applied its pending change, or asks for a drain.
+pub(super) fn before_request(facts: &DrainFacts<'_>) -> Guarded {
+    if !facts.is_handed_over() || !matches!(facts.protocol_step(), DrainStep::End { .. }) {
+        return Ok(None);
+    }
+    if has_request(facts) {
+        return answer(facts);
+    }
+    let comparison = facts.comparison()?;
+    let hold = comparison.hold.as_ref().filter(|it| !it.is_window());
+    let stop = facts.phase.filter(|it| {
+        it.is_failure()
+            || matches!(
+                it,
+                NodePhase::Down | NodePhase::Interrupted | NodePhase::Away
+            )
+    });
+    let obstacle = (facts.pool_update()?.map(|_| POOL_UPDATE))
+        .or(hold.map(|it| &*it.text))
+        .or(stop.map(NodePhase::text));
+    if let Some(obstacle) = obstacle {
+        return Ok(give_back(facts, obstacle));
+    }
+    let has_applied = facts.is_spec_judged && facts.phase == Some(NodePhase::Ready);
+    let is_done = has_applied && !comparison.has_change;
+    Ok((!is_done).then(|| DrainAction::Nothing.again(RESULT_CHECK)))
+}
+
+/// Removes `cordoned-by` from a node whose drain has not begun, unless it hands a cordon over.
+pub(super) fn with_request(facts: &DrainFacts<'_>) -> Guarded {
+    let (node, _) = facts.objects();
+    if !node.is_cordoned_by_operator() || !has_request(facts) {
+        return Ok(None);
+    }
+    // Without a cordon, the annotation would make the next foreign one look like ours.
+    if !node.is_cordoned() {
+        return Ok(Some(DrainAction::ForgetCordon.into()));
+    }
+    Ok(facts.pool_update()?.map(|_| refuse(POOL_UPDATE)))
+}
+
+/// Returns true if the node gets another spec in a moment.
+pub(super) fn awaits_spec(comparison: &Comparison) -> bool {
+    comparison.has_change && comparison.hold.as_ref().is_none_or(NodeWait::is_window)
+}
+
+/// Gives the cordon back if a request waits for something else than other drains.
+pub(super) fn refuse_for(facts: &DrainFacts<'_>, wait: &RequestWait) -> Option<DrainDecision> {
+    match wait {
+        _ if !facts.is_handed_over() => None,
+        RequestWait::Held(wait) => give_back(facts, &wait.text),
+        RequestWait::Pool(denial) if denial.is_lasting() => give_back(facts, &denial.to_string()),
+        _ => None,
+    }
+}
+
+/// Returns `None` if the cordon can be the operator's own, which nobody else would lift.
+fn give_back(facts: &DrainFacts<'_>, obstacle: &str) -> Option<DrainDecision> {
+    facts.was_cordon_foreign.then(|| refuse(obstacle))
+}
+
+fn refuse(obstacle: &str) -> DrainDecision {
+    let note =
+        format!("the operator takes no cordon over, and leaves the node cordoned: {obstacle}");
+    DrainAction::ForgetCordon.because(Reason::DrainWaiting, note)
+}
