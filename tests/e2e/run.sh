@@ -459,6 +459,40 @@ kubectl -n "$namespace" delete -f "$here/pool.yaml"
 is_ready
 finish
 
+# The new node needs a reboot for its first VFs, and the budget keeps the last pod on the old node until they exist.
+begin 'replace a node by a new one'
+change_value operator.extraEnv.NODE_PROGRESS_TIMEOUT=30m
+is_ready
+new=$(kubectl get nodes -l '!node-role.kubernetes.io/control-plane' -o 'jsonpath={.items[0].metadata.name}')
+old=$(kubectl get nodes --field-selector "metadata.name!=$new" -o 'jsonpath={.items[0].metadata.name}')
+mapfile -t others < <(kubectl get nodes --field-selector "metadata.name!=$new,metadata.name!=$old" -o name)
+for node in "${others[@]}" "node/$new"; do kubectl taint "$node" sriov-e2e=full:NoSchedule; done
+kubectl -n sriov-e2e rollout restart deployment/app
+kubectl -n sriov-e2e rollout status deployment/app --timeout "${patience}s"
+kubectl drain "$old" --pod-selector app=app --timeout "${patience}s" &
+drain=$!
+kubectl wait "node/$old" --for 'jsonpath={.spec.unschedulable}=true'
+# The kubelet keeps running, and serves the new Node.
+kubectl get node "$new" -o json | python3 -c '
+import json, sys
+node = json.load(sys.stdin)
+labels = {key: value for key, value in node["metadata"]["labels"].items() if not key.startswith("sriovnetwork.")}
+spec = {key: value for key, value in node["spec"].items() if key != "taints"}
+json.dump({**node, "metadata": {"name": node["metadata"]["name"], "labels": labels}, "spec": spec, "status": {}}, sys.stdout)' >"$work/node.json"
+kubectl delete node "$new"
+kubectl -n "$namespace" delete sriovnetworknodestate "$new"
+kubectl create -f "$work/node.json"
+eventually equals "sriovnetworknodestate/$new" '{.status.interfaces[0].numVfs}' 32
+eventually have_vfs 32
+kill -0 "$drain" || { echo 'the budget has not waited for the new VFs' >&2; exit 1; }
+advertise_vfs 32 >/dev/null
+wait "$drain"
+kubectl uncordon "$old"
+for node in "${others[@]}"; do kubectl taint "$node" sriov-e2e-; done
+change_value operator.extraEnv.NODE_PROGRESS_TIMEOUT=20s
+is_ready
+finish
+
 begin 'uninstall' right absent
 documented uninstall
 finish

@@ -94,7 +94,7 @@ def reconcile():
             request_drain("Idle")
         elif current == "Idle" and status["syncStatus"] != "Succeeded":
             report("Succeeded", vfs)
-    elif vfs == 0:
+    elif vfs == 0 and wanted != RESTARTS:
         report("InProgress", wanted)
     elif (desired, current) == (request, "DrainComplete"):
         if wanted == FAILS:
