@@ -49,7 +49,7 @@ nodes:
     vfs: [2, 8]
     spec: {unschedulable: true}
 limits: {openshift.io/fast: "1"}
-said: ["n1 has enough free devices", "uncordon it"]
+said: ["n1 has enough free devices", "uncordon it", "!top other pods"]
 remedy: uncordon
 ---
 name: vfs-and-cpus

@@ -163,7 +163,7 @@ impl ComparedNode<'_> {
                 let versions = self.versions();
                 ChangeContent {
                     changes: origin.versions.changes_to(&versions, cluster),
-                    is_restoration: !self.is_applied() && origin.was_applied(self.spec, &versions),
+                    is_restoration: !self.has_applied() && origin.was_applied(self.spec, &versions),
                 }
             }
             NextChange::Move(mode) => ChangeContent {
@@ -178,7 +178,7 @@ impl ComparedNode<'_> {
     /// needs one too, or a missing label would end its hold.
     pub(crate) fn kept_origin(&self, installation: Option<u32>, pools: &[Pool]) -> SpecOrigin {
         let mut origin = self.stored_origin();
-        if self.is_applied() {
+        if self.has_applied() {
             origin.forget_earlier_spec();
         }
         if let Some(stored) = self.stored {
@@ -246,8 +246,7 @@ impl ComparedNode<'_> {
             // The first settings can precede the success for the empty spec, which has no work.
             let is_untouched =
                 origin.is_first_and_empty() && self.stored.is_some_and(|it| !it.has_vfs());
-            let was_applied =
-                self.success == SeenSuccess::StoredSpec || self.is_applied() || is_untouched;
+            let was_applied = self.has_applied() || is_untouched;
             origin.replace(self.spec, self.versions(), was_applied);
             if let Some(stored) = self.stored
                 && let Some(former) = stored
@@ -355,11 +354,8 @@ impl ComparedNode<'_> {
         let mut origin: SpecOrigin = self
             .stored
             .map_or_default(|stored| (*stored.origin).clone());
-        match self.success {
-            SeenSuccess::PreviousSpec => origin.finish_previous_spec(),
-            // The config daemon works again, but it had applied the stored spec before.
-            SeenSuccess::StoredSpec if !self.is_applied() => origin.forget_earlier_spec(),
-            _ => {}
+        if self.success == SeenSuccess::PreviousSpec {
+            origin.finish_previous_spec();
         }
         origin
     }
@@ -375,6 +371,11 @@ impl ComparedNode<'_> {
             }
         }
         versions
+    }
+
+    /// Returns true if the node has applied the stored spec, even if it works on that spec again.
+    fn has_applied(&self) -> bool {
+        self.success == SeenSuccess::StoredSpec || self.is_applied()
     }
 
     fn is_applied(&self) -> bool {

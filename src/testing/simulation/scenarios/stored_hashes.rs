@@ -44,7 +44,8 @@ fn the_installation_and_a_device_class_keep_their_hashes() {
         let installation = stable_hash(&uids.concat());
         assert_eq!(origin["selectedBy"]["installation"], installation);
 
-        let class = world.api.list(DEVICE_CLASSES).pop().unwrap();
+        let mut classes = world.api.list(DEVICE_CLASSES).into_iter();
+        let class = classes.find(|it| it.name().contains("fast")).unwrap();
         let hash = class.annotation("sriovnetwork.openshift.io/applied-hash");
         let computed = json!({ "name": class.name(), "appliedHash": hash });
         let stored = released_hashes("deviceClass");

@@ -135,8 +135,20 @@ const RECORDED_PODS: [(&str, &str, &str, f64, Option<&str>); 6] = [
         30.0,
         Some("moved to the resource other"),
     ),
-    ("22", "both", "0000:02:10.2", 92.1, Some("has lost its VF")),
-    ("23", "both", "0000:01:10.2", 50.8, Some("has lost its VF")),
+    (
+        "22",
+        "both",
+        "0000:02:10.2",
+        92.1,
+        Some("has lost its VF 0000:02:10.2 of the network default/fast on enp2s0"),
+    ),
+    (
+        "23",
+        "both",
+        "0000:01:10.2",
+        50.8,
+        Some("has lost its VF 0000:01:10.2 of the network default/fast on enp1s0"),
+    ),
     ("24", "both", "0000:01:10.2", 94.9, None),
 ];
 
