@@ -130,12 +130,17 @@ async fn resolve_for(
 ) -> Result<Settings> {
     let mut flags = defaults(platform(cluster).await?);
     let variables = deployment.and_then(|it| operator_container(it)?.env.as_deref());
+    let mut bundles = Vec::new();
     for variable in variables.unwrap_or_default() {
-        if variable.value.is_none() {
+        if variable.value.is_none() && [OPERATOR_CA_CRT, INJECTOR_CA_CRT].contains(&&*variable.name) {
             let bundle = published_ca(cluster, variable).await?;
-            let bundle = bundle.filter(|it| !it.is_empty());
-            flags.extend(flags_of_variables(bundle.map(|it| (&variable.name, it))));
+            bundles.push((&variable.name, bundle.filter(|it| !it.is_empty())));
         }
+    }
+    // A webhook that is off publishes no bundle, and the settings need both or none.
+    if let Some(other) = bundles.iter().find_map(|(_, bundle)| bundle.as_ref()) {
+        let both = bundles.iter().map(|(name, own)| (*name, own.as_ref().unwrap_or(other).clone()));
+        flags.extend(flags_of_variables(both));
     }
     flags.extend(deployment.into_iter().flat_map(operator_deployment::flags));
     let mut settings = complete(flags, given, &cluster.namespace)?;
@@ -191,8 +196,7 @@ async fn platform(cluster: &ConnectedCluster) -> Result<&'static str> {
 async fn published_ca(cluster: &ConnectedCluster, variable: &EnvVar) -> Result<Option<String>> {
     let configuration = match variable.name.as_str() {
         OPERATOR_CA_CRT => WebhookConfiguration::OperatorValidating,
-        INJECTOR_CA_CRT => WebhookConfiguration::Injector,
-        _ => return Ok(None),
+        _ => WebhookConfiguration::Injector,
     };
     let all = Collection::new(configuration.kind().path(""));
     let live = FactReader::new(cluster)
