@@ -34,6 +34,10 @@ impl Cordon {
         self.tainted.map_or(seen, |at| at.min(seen))
     }
 
+    pub(crate) fn is_older_than(self, time: Timestamp) -> bool {
+        self.tainted.is_some_and(|at| at <= time)
+    }
+
     pub(crate) fn has_time(self) -> bool {
         self.tainted.is_some()
     }

@@ -31,7 +31,7 @@ use crate::{
 const MAX_TEXT: usize = 4096;
 /// The default of `--node-progress-timeout`, for node states on which no operator has written
 /// conditions.
-const DEFAULT_TIMEOUT: Duration = Duration::from_mins(30);
+pub(crate) const DEFAULT_TIMEOUT: Duration = Duration::from_mins(30);
 
 /// A Node with its node state, and the verdict about them.
 #[derive(Clone, Debug)]

@@ -7,7 +7,7 @@ use super::{RolloutPhase, RolloutReport, chosen_nodes::NodeSources};
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     cli::input::cluster::{
-        judged_node::{NodeContext, NodeWithVerdict},
+        judged_node::{DEFAULT_TIMEOUT, NodeContext, NodeWithVerdict},
         listed_state::ListedNodeState,
     },
     rules::{
@@ -53,7 +53,8 @@ impl RolloutReport {
             return self.list_node(name, phase, reason, message);
         }
         let count = self.listed_nodes + self.unlisted_nodes;
-        let delay = read.as_ref().filter(|_| has_policy).and_then(find_delay);
+        let delay = read.as_ref().filter(|_| has_policy);
+        let delay = delay.and_then(|it| find_delay(it, now));
         if delay.is_none() {
             self.add_chosen_node((name, node), listed, sources, now);
         }
@@ -64,6 +65,10 @@ impl RolloutReport {
         if let Some(nics) = offering.and_then(|it| it.state.details.without_link.as_ref()) {
             let message = format!("{nics} has no link; check the cable and the port of the switch");
             self.list_node(name, RolloutPhase::Failed, NO_LINK, &message);
+        } else if let Some(read) = read.as_ref().filter(|it| !it.verdict.lost.is_empty()) {
+            let lost = read.verdict.lost.join(", ");
+            let message = format!("the node offers fewer VFs of {lost} than before");
+            self.list_node(name, RolloutPhase::Waiting, "NotReady", &message);
         } else if let Some(delay) = delay {
             let message = format!("the node keeps its settings for now: {}", delay.text);
             self.list_node(name, RolloutPhase::Complete, delay.reason.label(), &message);
@@ -72,7 +77,7 @@ impl RolloutReport {
 }
 
 /// Returns the wait of the next change, if the node offers the VFs of the spec that it has applied.
-fn find_delay(read: &NodeWithVerdict) -> Option<&NodeWait> {
+fn find_delay(read: &NodeWithVerdict, now: Timestamp) -> Option<&NodeWait> {
     let NodeWithVerdict {
         node,
         state,
@@ -80,7 +85,10 @@ fn find_delay(read: &NodeWithVerdict) -> Option<&NodeWait> {
         ..
     } = read;
     let can_serve = match verdict.phase {
-        NodePhase::Ready => true,
+        // The provisioning of a new node waits for its first VFs.
+        NodePhase::Ready => {
+            state.is_offered_by(node) || !node.is_younger_than(DEFAULT_TIMEOUT, now)
+        }
         NodePhase::WaitingForDrain => {
             let mut resources = state.resource_names(node);
             state.has_vfs() && resources.any(|it| node.offered(None, it) > Some(0))

@@ -155,7 +155,12 @@ impl NodeStateMetadata {
 
     fn write_times(&self) -> WriteTimes {
         let entries = self.managed_fields.iter();
-        WriteTimes::new(entries.map(|entry| (&*entry.manager, &*entry.subresource, entry.time)))
+        WriteTimes {
+            created: self.creation_timestamp,
+            ..WriteTimes::new(
+                entries.map(|entry| (&*entry.manager, &*entry.subresource, entry.time)),
+            )
+        }
     }
 
     /// Returns the fields of each field manager that uses server-side apply.

@@ -8,6 +8,7 @@ use crate::{api::FIELD_MANAGER, rules::rollout::conditions::STATUS_MANAGER};
 /// The last write of each kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct WriteTimes {
+    pub(crate) created: Option<Timestamp>,
     /// The operator wrote the spec or an annotation.
     pub(crate) operator: Option<Timestamp>,
     /// The operator wrote the conditions.

@@ -7,16 +7,21 @@ use tokio::time::sleep;
 use super::{
     incidents::{close_window, edit, run},
     maintenance::offered,
-    script::{commands, is_idle, minutes, wait_for, wait_for_event, wanted_vfs},
+    script::{
+        commands, is_idle, minutes, new_cluster, ready_cluster, wait_for, wait_for_event,
+        wanted_vfs,
+    },
 };
 use crate::testing::simulation::{
     actors::{
         administrator::act,
+        operator::Platform,
         other_drainer::{drain, hand_over, uncordon},
-        server::Server,
+        server::{Server, ServerPace},
     },
-    intent::NodeChoice,
+    intent::{Intent, NodeChoice},
     objects::{CORDONED_BY, ObjectFields},
+    seeds::cluster::{self, in_virtual_time},
     world::World,
 };
 
@@ -63,7 +68,9 @@ fn a_hand_over_without_a_change_uncordons_the_node() {
 
 #[test]
 fn a_pause_gives_the_cordon_back_and_the_plan_advises_no_hand_over() {
-    for has_request in [false, true] {
+    for (has_request, has_new_leader) in
+        [(false, false), (true, false), (false, true), (true, true)]
+    {
         run(
             |_| {},
             async |world, server| {
@@ -79,6 +86,9 @@ fn a_pause_gives_the_cordon_back_and_the_plan_advises_no_hand_over() {
                 let notes = plan_notes(world).await;
                 assert!(notes.contains("the reboot of n0 waits"), "{notes}");
                 assert!(!notes.contains(CORDONED_BY), "{notes}");
+                if has_new_leader {
+                    world.operator.stop();
+                }
                 hand_over(world, server);
                 let event = ("Normal", "DrainWaiting");
                 wait_for_event(world, server, event, "leaves the node cordoned").await;
@@ -157,4 +167,67 @@ fn a_cordoned_node_without_a_policy_can_serve_pods_only_without_settings() {
             uncordon(world, server);
         },
     );
+}
+
+#[test]
+fn a_repaired_node_without_one_of_its_cards_cannot_serve_pods() {
+    in_virtual_time(async {
+        let both_nics = |it: &mut Intent| it.policies.get_mut(&0).unwrap().nic = None;
+        let world = &ready_cluster(1, both_nics).await;
+        let server = &world.servers[0];
+        drain(world, server).await;
+        server.cut_power();
+        server.change(|truth| drop(truth.nics.pop()));
+        sleep(minutes(15)).await;
+        let report = node_status(world, server).await;
+        assert_eq!(
+            (offered(server), report["state"].text()),
+            (4, "Waiting"),
+            "{report:#}"
+        );
+    });
+}
+
+#[test]
+fn a_new_node_cannot_serve_pods_while_a_pause_holds_its_first_vfs() {
+    in_virtual_time(async {
+        let pause = |it: &mut Intent| it.holds.is_paused = true;
+        let world = &new_cluster(Platform::default(), ServerPace::RECORDED, 1, pause);
+        cluster::start(world, |_, _, _| {});
+        let server = &world.servers[0];
+        drain(world, server).await;
+        for (time, state) in [(10, "Waiting"), (30, "Complete")] {
+            sleep(minutes(time)).await;
+            let report = node_status(world, server).await;
+            assert_eq!(
+                (offered(server), report["state"].text()),
+                (0, state),
+                "{report:#}"
+            );
+        }
+    });
+}
+
+#[test]
+fn a_hand_over_applies_the_change_that_repairs_a_failed_node() {
+    in_virtual_time(async {
+        let world = &ready_cluster(1, |it| {
+            close_window(it);
+            it.policies.get_mut(&0).unwrap().nic = None;
+        })
+        .await;
+        let server = &world.servers[0];
+        drain(world, server).await;
+        server.cut_power();
+        server.change(|truth| drop(truth.nics.pop()));
+        wait_for(world, "the failure", || world.state(server).is("Degraded")).await;
+        edit(world, |it| it.num_vfs = 8);
+        sleep(minutes(1)).await;
+        assert!(world.state(server).is("Degraded") && wanted_vfs(world, server) == 4);
+        hand_over(world, server);
+        wait_for(world, "the repair", || {
+            offered(server) == 8 && is_idle(world, server)
+        })
+        .await;
+    });
 }

@@ -19,10 +19,10 @@ use crate::testing::simulation::{
     actors::{
         machine_pool,
         operator::Platform,
-        other_drainer::{cordon, cordon_without_time, drain, surge, uncordon},
+        other_drainer::{cordon, cordon_without_time, drain, hand_over, surge, uncordon},
         server::{Membership, ServerPace},
     },
-    objects::{CONFIGS, NODES, ObjectFields},
+    objects::{CONFIGS, CORDONED_BY, NODES, ObjectFields},
     seeds::{cluster::in_virtual_time, seed::start_with_checks},
     world::World,
 };
@@ -178,5 +178,27 @@ fn a_pause_that_holds_the_update_of_a_machine_config_pool_is_reported_until_the_
         assert_stays(world, "the report", is_reported).await;
         world.repair.cancel();
         wait_for(world, "the end of the report", || !is_reported()).await;
+    });
+}
+
+#[test]
+fn a_drain_that_waits_for_an_update_does_not_take_the_cordon_of_that_update_over() {
+    in_virtual_time(async {
+        let platform = Platform {
+            is_openshift: true,
+            ..Platform::default()
+        };
+        let world = &ready_cluster_on(platform, 1, |_| {}).await;
+        let server = &world.servers[0];
+        machine_pool::set_paused(world, true);
+        machine_pool::render(world);
+        edit(world, |it| it.num_vfs = 8);
+        wait_for(world, "the drain", || world.state(server).is_in_drain()).await;
+        cordon(world, server);
+        sleep(minutes(1)).await;
+        hand_over(world, server);
+        sleep(minutes(5)).await;
+        let node = world.node(server);
+        assert!(node.is_cordoned() && !node.has_annotation(CORDONED_BY) && offered(server) == 4);
     });
 }

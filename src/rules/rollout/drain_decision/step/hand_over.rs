@@ -33,7 +33,8 @@ pub(super) fn before_request(facts: &DrainFacts<'_>) -> Guarded {
     let comparison = facts.comparison()?;
     let hold = comparison.hold.as_ref().filter(|it| !it.is_window());
     let stop = facts.phase.filter(|it| {
-        it.is_failure()
+        // The pending change can be the repair of a failure.
+        it.is_failure() && facts.is_spec_judged && !awaits_spec(comparison)
             || matches!(
                 it,
                 NodePhase::Down | NodePhase::Interrupted | NodePhase::Away
@@ -50,10 +51,13 @@ pub(super) fn before_request(facts: &DrainFacts<'_>) -> Guarded {
     Ok((!is_done).then(|| DrainAction::Nothing.again(RESULT_CHECK)))
 }
 
-/// Removes `cordoned-by` from a node whose drain has not begun, unless it hands a cordon over.
+/// Removes `cordoned-by` from a node that waits for its drain, unless it hands a cordon over.
 pub(super) fn with_request(facts: &DrainFacts<'_>) -> Guarded {
     let (node, _) = facts.objects();
-    if !node.is_cordoned_by_operator() || !has_request(facts) {
+    // A drain that waits for its MachineConfigPool can have the cordon of that pool's update.
+    let has_other_cordon =
+        facts.was_cordon_foreign && matches!(facts.protocol_step(), DrainStep::Drain(_));
+    if !node.is_cordoned_by_operator() || !(has_request(facts) || has_other_cordon) {
         return Ok(None);
     }
     // Without a cordon, the annotation would make the next foreign one look like ours.
@@ -80,7 +84,11 @@ pub(super) fn refuse_for(facts: &DrainFacts<'_>, wait: &RequestWait) -> Option<D
 
 /// Returns `None` if the cordon can be the operator's own, which nobody else would lift.
 fn give_back(facts: &DrainFacts<'_>, obstacle: &str) -> Option<DrainDecision> {
-    facts.was_cordon_foreign.then(|| refuse(obstacle))
+    let (node, state) = facts.objects();
+    // The operator's cordon outlasts its drain only if the node state of that drain is deleted.
+    let cordon = node.cordon.as_deref().zip(state.times.created);
+    let is_older = cordon.is_some_and(|(cordon, created)| cordon.is_older_than(created));
+    (facts.was_cordon_foreign || !is_older).then(|| refuse(obstacle))
 }
 
 fn refuse(obstacle: &str) -> DrainDecision {
