@@ -25,6 +25,8 @@ pub struct Pool {
     selector: Result<ParsedLabelSelector, Vec<FieldError>>,
     max_unavailable: Result<Option<MaxUnavailable>, FieldError>,
     host: HostSettings,
+    /// True if `otherConfig` spells its default out, which `host` omits.
+    pub(crate) names_default_offload: bool,
     /// The first error of `otherConfig`, which only a pool that bypassed the webhook can have.
     host_error: Option<Box<FieldError>>,
     rollout: Arc<RolloutSettings>,
@@ -47,6 +49,11 @@ impl Pool {
             selector: ParsedLabelSelector::parse("spec.nodeSelector", spec.node_selector.as_ref()),
             max_unavailable: max_unavailable.transpose(),
             host: HostSettings::of_pool(spec),
+            names_default_offload: spec.custom_offload().is_none()
+                && spec
+                    .ovs_hardware_offload_config
+                    .iter()
+                    .any(|it| it.other_config.is_some()),
             host_error: spec
                 .custom_offload()
                 .and_then(|it| other_config::errors(it).next())

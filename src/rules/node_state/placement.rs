@@ -161,7 +161,13 @@ pub(crate) fn find_placement<'a>(
     let Some(node) = node.filter(|node| node.has_labels(&selector)) else {
         return DaemonPlacement::Unselected { has_label };
     };
-    let stored = stored.unwrap_or_default();
+    let mut stored = stored.unwrap_or_default();
+    let pools: Vec<&Pool> = pools.into_iter().collect();
+    let asks_for_offload =
+        |pool: &&Pool| pool.names_default_offload && pool.is_match(|key| node.label(key));
+    if pools.iter().any(asks_for_offload) {
+        stored.defers_default = None;
+    }
     let (wanted, host_note) = match find_settings(pools, cluster, node) {
         PoolSettings::Desired(settings) => (settings.clone(), None),
         PoolSettings::Unchanged(why) => (stored.settings.clone(), Some(why)),

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::{cluster::DiffCluster, report::DiffReport};
 use crate::{
     cli::{output::join_names, preview::operator::cluster_preview::ClusterPreview},
-    rules::model::host_settings::HostSettings,
+    rules::model::host_settings::{HostSettings, OVS_CONFIG},
 };
 
 pub(super) fn compare(cluster: &DiffCluster, preview: &ClusterPreview, report: &mut DiffReport) {
@@ -17,8 +17,13 @@ pub(super) fn compare(cluster: &DiffCluster, preview: &ClusterPreview, report: &
             continue;
         };
         let wanted = HostSettings::of_spec(&planned.plan.spec).versions();
+        // The versions ignore the default, which a spec of upstream gets with its next change.
+        let gets_default = state.written.has_switchdev
+            && state.written.host.ovs_config().is_none()
+            && planned.plan.spec.ovs_config().is_some()
+            && node.repaired.is_none();
         for (new, old) in wanted.zip(state.written.host.versions()) {
-            if new != old {
+            if new != old || new.0 == OVS_CONFIG && gets_default {
                 nodes.entry(new.0).or_default().push(name.clone());
             }
         }

@@ -8,6 +8,7 @@
 //! Each part asks the functions that the controllers use for the desired state, and computes the
 //! result of their writes. The command sends read requests only.
 
+mod adopted_specs;
 mod cluster;
 mod components;
 mod daemon_image;
@@ -164,6 +165,7 @@ impl DiffCommand {
         let preview = ClusterPreview::new(&cluster.state, time::now());
         daemon_image::compare(&cluster, &preview, &mut report);
         host_settings::compare(&cluster, &preview, &mut report);
+        adopted_specs::compare(&cluster, &preview, &mut report);
         workloads::compare(&cluster, &mut report).await;
         components::compare(&cluster, &mut report).await?;
         nodes::compare(&cluster, &preview, &mut report);

@@ -80,7 +80,7 @@ impl PauseArgs {
                 bail!(
                     "the pool {name} has OVS hardware offload, and no pause of the rollout holds \
                      the reboots for its MachineConfig. To delay them, set spec.paused of the \
-                     MachineConfigPool {}",
+                     MachineConfigPool {}. Outside OpenShift, pause the rollout without --pool",
                     quote(machines)
                 );
             }

@@ -132,14 +132,17 @@ async fn resolve_for(
     let variables = deployment.and_then(|it| operator_container(it)?.env.as_deref());
     let mut bundles = Vec::new();
     for variable in variables.unwrap_or_default() {
-        if variable.value.is_none() && [OPERATOR_CA_CRT, INJECTOR_CA_CRT].contains(&&*variable.name) {
+        if variable.value.is_none() && [OPERATOR_CA_CRT, INJECTOR_CA_CRT].contains(&&*variable.name)
+        {
             let bundle = published_ca(cluster, variable).await?;
             bundles.push((&variable.name, bundle.filter(|it| !it.is_empty())));
         }
     }
     // A webhook that is off publishes no bundle, and the settings need both or none.
     if let Some(other) = bundles.iter().find_map(|(_, bundle)| bundle.as_ref()) {
-        let both = bundles.iter().map(|(name, own)| (*name, own.as_ref().unwrap_or(other).clone()));
+        let both = bundles
+            .iter()
+            .map(|(name, own)| (*name, own.as_ref().unwrap_or(other).clone()));
         flags.extend(flags_of_variables(both));
     }
     flags.extend(deployment.into_iter().flat_map(operator_deployment::flags));
@@ -207,4 +210,38 @@ async fn published_ca(cluster: &ConnectedCluster, variable: &EnvVar) -> Result<O
         .context("failed to read the CA bundle")?
         .and_then(|live| LiveWebhookConfiguration::from(live).ca_bundle);
     Ok(bundle.map(|bundle| STANDARD.encode(bundle)))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::testing::{fake_api::FakeApi, object};
+
+    #[tokio::test]
+    async fn provided_certificates_keep_the_settings_while_the_injector_is_off() {
+        let api = FakeApi::default();
+        let ca = rcgen::generate_simple_self_signed(["ca".to_owned()]).unwrap();
+        let webhook = WebhookConfiguration::OperatorValidating;
+        let hook =
+            json!({"name": "a", "clientConfig": {"caBundle": STANDARD.encode(ca.cert.pem())}});
+        let registered = json!({"metadata": {"name": webhook.name()}, "webhooks": [hook]});
+        api.put(&webhook.kind().path(""), registered);
+        let of_secret = json!({"secretKeyRef": {"name": "a", "key": "ca.crt"}});
+        let container = json!({"name": "a", "env": [
+            {"name": OPERATOR_VARIABLE, "value": "daemon"},
+            {"name": "RESOURCE_PREFIX", "value": "example.com"},
+            {"name": OPERATOR_CA_CRT, "valueFrom": of_secret},
+            {"name": INJECTOR_CA_CRT, "valueFrom": of_secret},
+        ]});
+        let deployment = object(
+            json!({"spec": {"selector": {}, "template": {"spec": {"containers": [container]}}}}),
+        );
+        let (cluster, given) = (ConnectedCluster::fake(&api), GivenSettings::default());
+        let settings = resolve_for(&cluster, &given, Some(&deployment))
+            .await
+            .unwrap();
+        assert_eq!(settings.components.resource_prefix, "example.com");
+    }
 }

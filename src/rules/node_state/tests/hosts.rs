@@ -157,3 +157,11 @@ fn a_spec_of_upstream_1_7_gets_the_default_with_its_next_change() {
     assert!(host.reconcile(&[]));
     assert_eq!(*host.ovs_config(), default());
 }
+
+#[test]
+fn a_spec_of_upstream_1_7_gets_the_default_as_soon_as_its_pool_names_it() {
+    let mut host = Host::new("switchdev");
+    host.state["metadata"]["annotations"] = json!({ POLICY_REVISIONS: "{}" });
+    assert!(host.reconcile(&[default()]));
+    assert_eq!(*host.ovs_config(), default());
+}
