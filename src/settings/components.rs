@@ -284,6 +284,7 @@ pub(crate) struct MetricsExporterSettings {
     #[serde(flatten)]
     pub secret: ExporterSecret,
     /// SELinux type of the exporter's container, such as spc_t.
+    #[expect(clippy::doc_markdown, reason = "the comment is a text of the help")]
     #[arg(
         long = "metrics-exporter-selinux-type",
         env = "METRICS_EXPORTER_SELINUX_TYPE"

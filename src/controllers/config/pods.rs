@@ -230,9 +230,7 @@ impl ComponentPods {
     fn find_excuses(&self, now: Timestamp) -> BTreeMap<Box<str>, PodExcuse> {
         let names: BTreeSet<Box<str>> = self.cache.read(|pods| {
             let is_unready = |it: &PodHealth| it.state.judge(now) != PodVerdict::Ready;
-            let unready = pods
-                .values()
-                .filter(|it| it.health.iter().any(|it| is_unready(it)));
+            let unready = pods.values().filter(|it| it.health.iter().any(is_unready));
             unready.filter_map(|it| it.node.clone()).collect()
         });
         let with_excuse = |name: Box<str>| {

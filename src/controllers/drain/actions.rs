@@ -44,7 +44,7 @@ impl DrainController {
         }
         match &note {
             Some(DrainNote::Cause(reason, text)) => {
-                self.events.record_cause(name, state, *reason, text)
+                self.events.record_cause(name, state, *reason, text);
             }
             Some(DrainNote::Wait(wait)) => self.events.record_wait(name, state, wait, &wait.text),
             Some(DrainNote::Unblocked) => self.events.unblock(name),
@@ -93,10 +93,10 @@ impl DrainController {
                 }
             }
             DrainAction::RecordLeftPool(pool) => {
-                writer.record_left_pool(name, state, &pool).await?
+                writer.record_left_pool(name, state, &pool).await?;
             }
             DrainAction::ForgetCordon => {
-                writer.end_cordon(name, node, CordonAction::Forget).await?
+                writer.end_cordon(name, node, CordonAction::Forget).await?;
             }
             DrainAction::Wait(wait) => self.record_wait(name, state, &wait),
             DrainAction::EndDoubt => self.end_doubt(name, state).await?,
@@ -135,7 +135,7 @@ impl DrainController {
                     .await?;
             }
             DrainAction::Move { annotations, .. } => {
-                writer.annotate_node(name, node, annotations).await?
+                writer.annotate_node(name, node, annotations).await?;
             }
             DrainAction::End { cordon, report } => self.end(target, cordon, report).await?,
         }

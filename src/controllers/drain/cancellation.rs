@@ -88,7 +88,7 @@ impl DrainController {
             }
             CancellationStep::EndDoubt => self.writer.end_doubt(name, &state).await?,
             CancellationStep::ForgetCancellation => {
-                self.writer.forget_cancellation(name, &state).await?
+                self.writer.forget_cancellation(name, &state).await?;
             }
         }
         Ok(None)

@@ -5,14 +5,10 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::{
-    NodeSummary,
-    taint::{CORDON_TAINT, TimedTaint},
-};
-use crate::base::time::span;
+use super::taint::{CORDON_TAINT, TimedTaint};
 
 /// A cordon that is at most this much younger than its Node belongs to the provisioning.
-const JOINS_WITHIN: Duration = Duration::from_mins(2);
+pub(super) const JOINS_WITHIN: Duration = Duration::from_mins(2);
 
 /// The cordon of a Node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,17 +36,5 @@ impl Cordon {
 
     pub(crate) fn has_time(self) -> bool {
         self.tainted.is_some()
-    }
-}
-
-impl NodeSummary {
-    /// Returns true if a cordon that begins at this time belongs to the provisioning of the Node,
-    /// which can wait for its VFs.
-    pub(crate) fn is_joining(&self, at: Timestamp) -> bool {
-        self.is_younger_than(JOINS_WITHIN, at)
-    }
-
-    pub(crate) fn is_younger_than(&self, age: Duration, at: Timestamp) -> bool {
-        self.created.is_some_and(|created| span(created, at) < age)
     }
 }

@@ -1,6 +1,6 @@
 //! Nodes as admission and the controllers use them.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use jiff::Timestamp;
 use serde::Deserialize;
@@ -9,11 +9,11 @@ use serde_json::Value;
 use super::{
     LabelList, Nodes,
     allocation::{AllocationMode, MAX_PROBLEM, NodeAllocation, dra_devices},
-    cordon::Cordon,
+    cordon::{Cordon, JOINS_WITHIN},
     operating_system::OperatingSystem,
     taint::{NodeTaint, TimedTaint},
 };
-use crate::base::{fingerprint::stable_hash, quantity::ParsedQuantity, text::shorten};
+use crate::base::{fingerprint::stable_hash, quantity::ParsedQuantity, text::shorten, time::span};
 
 /// The value of `sriovnetwork.openshift.io/cordoned-by` if the operator cordoned the node.
 pub(crate) const CORDONED_BY_OPERATOR: &str = "sriov-operator";
@@ -47,7 +47,7 @@ pub(crate) struct NodeSummary {
     pub(crate) is_unreachable: bool,
     /// The time of the last transition of the condition `Ready`.
     pub(crate) ready_changed_at: Option<Timestamp>,
-    pub(super) created: Option<Timestamp>,
+    created: Option<Timestamp>,
     /// The stable hash of the uid.
     pub(crate) identity: u32,
     /// The stable hash of the boot ID.
@@ -294,6 +294,16 @@ impl NodeSummary {
     /// Returns true if the cluster autoscaler is about to delete the Node.
     pub(crate) fn is_leaving(&self) -> bool {
         self.taints.iter().any(NodeTaint::announces_deletion)
+    }
+
+    /// Returns true if a cordon that begins at this time belongs to the provisioning of the Node,
+    /// which can wait for its VFs.
+    pub(crate) fn is_joining(&self, at: Timestamp) -> bool {
+        self.is_younger_than(JOINS_WITHIN, at)
+    }
+
+    pub(crate) fn is_younger_than(&self, age: Duration, at: Timestamp) -> bool {
+        self.created.is_some_and(|created| span(created, at) < age)
     }
 
     pub(crate) fn is_control_plane(&self) -> bool {

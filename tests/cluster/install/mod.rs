@@ -7,7 +7,6 @@ mod installation;
 mod lookups;
 pub(crate) mod migration;
 mod placement;
-mod recorded_migration;
 mod restore;
 mod rights;
 pub(crate) mod service_addresses;

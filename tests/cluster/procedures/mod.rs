@@ -10,6 +10,7 @@ mod flux;
 mod forgotten_values;
 mod gitops;
 mod job_pod;
+mod migration;
 mod outage;
 mod private_path;
 mod real_cert_manager;

@@ -8,6 +8,7 @@ use crate::{
     base::text::non_empty,
     rules::{
         model::{ParsedPolicy, nic_selector::Nic},
+        node_state::ExpectedNic,
         rollout::stored::NodeStateSummary,
     },
 };
@@ -61,10 +62,9 @@ pub(crate) fn find_successors<'a>(
     let (resource, selector) = (&policy.spec().resource_name, &policy.spec().nic_selector);
     let is_gone = |name: &&str| !state.nics.iter().any(|it| *it.name == **name);
     let awaited = state.written.nics.gaps_of(resource, &state.nics);
-    let awaited = awaited
-        .filter(|it| !it.is_omitted_by(selector))
-        .map(|it| it.label());
+    let awaited = awaited.filter(|it| !it.is_omitted_by(selector));
     let missing = awaited
+        .map(ExpectedNic::label)
         .chain(state.origin.shrunk.missing_nics(resource))
         .find(is_gone)?;
     let allows =

@@ -3,7 +3,7 @@
 
 use jiff::Timestamp;
 
-use super::{RolloutPhase, RolloutReport, chosen_nodes::NodeSources};
+use super::{NO_LINK, RolloutPhase, RolloutReport, chosen_nodes::NodeSources};
 use crate::{
     api::node_policy::DEFAULT_POLICY_NAME,
     cli::input::cluster::{
@@ -15,9 +15,6 @@ use crate::{
         rollout::terms::{NodePhase, NodeWait},
     },
 };
-
-/// The reason of a failure that ends when the NIC has negotiated its link.
-pub(super) const NO_LINK: &str = "NoLink";
 
 impl RolloutReport {
     /// Adds a node that the user has named. The report must have the selectors of all policies.

@@ -18,7 +18,6 @@ use jiff::Timestamp;
 use kube::ResourceExt;
 use serde::Serialize;
 
-use self::cordoned_node::NO_LINK;
 use crate::{
     api::{
         Condition, SriovNetworkNodePolicy, SriovNetworkNodeState, SriovNetworkPoolConfig,
@@ -53,6 +52,8 @@ const MAX_NODES: usize = 10;
 const NOT_RECONCILED: &str = "the operator has not reconciled the latest change yet";
 /// The reason of a failure that Kubernetes retries, so that it can pass by itself.
 pub(crate) const POD_CANNOT_START: &str = "PodCannotStart";
+/// The reason of a failure that ends when the NIC has negotiated its link.
+const NO_LINK: &str = "NoLink";
 
 /// The state of a rollout. A later variant overrides an earlier one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]

@@ -4,6 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use serde_json::Value;
 
+use super::facts::Inquiry;
 use crate::{
     api::event_reason::Reason,
     rules::{
@@ -11,6 +12,9 @@ use crate::{
         rollout::{drain_decision::drain_request::RequestWait, terms::NodeWait},
     },
 };
+
+/// The decision of a guard, `None` if the guard does not apply, or the fact that it lacks.
+pub(super) type Guarded = Result<Option<DrainDecision>, Inquiry>;
 
 /// The writes for a node.
 #[derive(Clone, Debug, PartialEq)]

@@ -4,7 +4,8 @@
 use std::time::Duration;
 
 use super::{
-    DrainAction, DrainFacts, DrainNote, EvictionProgress, Guarded, Inquiry,
+    decision::{DrainAction, DrainNote, Guarded},
+    facts::{DrainFacts, EvictionProgress, Inquiry},
     request::{decide, find_obstacles},
 };
 use crate::{

@@ -121,6 +121,13 @@ pub(crate) struct Comparison {
     pub(crate) looping_node: Option<Box<str>>,
 }
 
+impl Comparison {
+    /// Returns true if a node that is handed over gets another spec in a moment.
+    pub(super) fn awaits_spec(&self) -> bool {
+        self.has_change && self.hold.as_ref().is_none_or(NodeWait::is_window)
+    }
+}
+
 /// The pods that use or offer the VFs of a node.
 #[derive(Default)]
 pub(crate) struct VfPods {

@@ -4,19 +4,12 @@
 use std::time::Duration;
 
 use super::{
-    Comparison, DrainAction, DrainDecision, DrainFacts, Guarded,
+    decision::{DrainAction, Guarded},
+    facts::DrainFacts,
+    refusal::{give_back, refuse},
     request::{answer, has_request},
 };
-use crate::{
-    api::event_reason::Reason,
-    rules::{
-        drain::DrainStep,
-        rollout::{
-            drain_decision::drain_request::RequestWait,
-            terms::{NodePhase, NodeWait},
-        },
-    },
-};
+use crate::rules::{drain::DrainStep, rollout::terms::NodePhase};
 
 /// The interval at which the controller checks if the node has applied its spec.
 const RESULT_CHECK: Duration = Duration::from_secs(1);
@@ -34,7 +27,7 @@ pub(super) fn before_request(facts: &DrainFacts<'_>) -> Guarded {
     let hold = comparison.hold.as_ref().filter(|it| !it.is_window());
     let stop = facts.phase.filter(|it| {
         // The pending change can be the repair of a failure.
-        it.is_failure() && facts.is_spec_judged && !awaits_spec(comparison)
+        it.is_failure() && facts.is_spec_judged && !comparison.awaits_spec()
             || matches!(
                 it,
                 NodePhase::Down | NodePhase::Interrupted | NodePhase::Away
@@ -65,34 +58,4 @@ pub(super) fn with_request(facts: &DrainFacts<'_>) -> Guarded {
         return Ok(Some(DrainAction::ForgetCordon.into()));
     }
     Ok(facts.pool_update()?.map(|_| refuse(POOL_UPDATE)))
-}
-
-/// Returns true if the node gets another spec in a moment.
-pub(super) fn awaits_spec(comparison: &Comparison) -> bool {
-    comparison.has_change && comparison.hold.as_ref().is_none_or(NodeWait::is_window)
-}
-
-/// Gives the cordon back if a request waits for something else than other drains.
-pub(super) fn refuse_for(facts: &DrainFacts<'_>, wait: &RequestWait) -> Option<DrainDecision> {
-    match wait {
-        _ if !facts.is_handed_over() => None,
-        RequestWait::Held(wait) => give_back(facts, &wait.text),
-        RequestWait::Pool(denial) if denial.is_lasting() => give_back(facts, &denial.to_string()),
-        _ => None,
-    }
-}
-
-/// Returns `None` if the cordon can be the operator's own, which nobody else would lift.
-fn give_back(facts: &DrainFacts<'_>, obstacle: &str) -> Option<DrainDecision> {
-    let (node, state) = facts.objects();
-    // The operator's cordon outlasts its drain only if the node state of that drain is deleted.
-    let cordon = node.cordon.as_deref().zip(state.times.created);
-    let is_older = cordon.is_some_and(|(cordon, created)| cordon.is_older_than(created));
-    (facts.was_cordon_foreign || !is_older).then(|| refuse(obstacle))
-}
-
-fn refuse(obstacle: &str) -> DrainDecision {
-    let note =
-        format!("the operator takes no cordon over, and leaves the node cordoned: {obstacle}");
-    DrainAction::ForgetCordon.because(Reason::DrainWaiting, note)
 }

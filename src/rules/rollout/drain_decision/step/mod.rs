@@ -3,17 +3,21 @@
 //! The first of the [`GUARDS`] that applies decides. A guard can need a fact that costs a request.
 //! It then returns an [`Inquiry`], and the controller calls the function again with the answer.
 
+#![expect(clippy::unnecessary_wraps, reason = "all guards have one type")]
+
 mod decision;
 mod draining;
 mod facts;
 mod hand_over;
 mod moving;
+mod refusal;
 mod request;
 mod resting;
 mod taking_back;
 #[cfg(test)]
 mod tests;
 
+use self::decision::Guarded;
 pub(crate) use self::{
     decision::{DrainAction, DrainDecision, DrainNote},
     facts::{
@@ -22,8 +26,6 @@ pub(crate) use self::{
     },
 };
 
-/// The decision of a guard, `None` if the guard does not apply, or the fact that it lacks.
-type Guarded = Result<Option<DrainDecision>, Inquiry>;
 type Guard = fn(&DrainFacts<'_>) -> Guarded;
 
 /// The guards in their order, with the names that `docs/develop/architecture.md` explains.

@@ -3,7 +3,10 @@
 
 use std::time::Duration;
 
-use super::{DrainAction, DrainDecision, DrainFacts, DrainNote, Guarded, Inquiry, VfPods};
+use super::{
+    decision::{DrainAction, DrainDecision, DrainNote, Guarded},
+    facts::{DrainFacts, Inquiry, VfPods},
+};
 use crate::{
     api::{DEVICE_PLUGIN_LABEL, event_reason::Reason},
     rules::{

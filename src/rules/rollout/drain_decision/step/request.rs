@@ -2,7 +2,11 @@
 
 use std::time::Duration;
 
-use super::{DrainAction, DrainFacts, Guarded, Inquiry, hand_over};
+use super::{
+    decision::{DrainAction, Guarded},
+    facts::{DrainFacts, Inquiry},
+    refusal::refuse_for,
+};
 use crate::{
     api::event_reason::Reason,
     rules::{
@@ -70,8 +74,7 @@ pub(super) fn answer(facts: &DrainFacts<'_>) -> Guarded {
     let obstacles = RequestObstacles {
         given_up: given_up.map(|(limit, _)| limit.clone()),
         // One drain must serve the change that a window has held until the hand-over.
-        is_comparing: comparison.is_running
-            || facts.is_handed_over() && hand_over::awaits_spec(comparison),
+        is_comparing: comparison.is_running || facts.is_handed_over() && comparison.awaits_spec(),
         has_unread_spec: comparison.has_unread_spec,
         looping_node: comparison.looping_node.clone(),
         ..obstacles
@@ -89,7 +92,7 @@ pub(super) fn answer(facts: &DrainFacts<'_>) -> Guarded {
                 DrainAction::EndDoubt.again(Duration::ZERO)
             }
             RequestDecision::Wait(wait) => {
-                if let Some(refusal) = hand_over::refuse_for(facts, &wait) {
+                if let Some(refusal) = refuse_for(facts, &wait) {
                     return Ok(Some(refusal));
                 }
                 let again = match wait {

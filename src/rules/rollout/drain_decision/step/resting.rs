@@ -1,6 +1,9 @@
 //! The guards for the beginning and the end of the protocol, and for a node without a next step.
 
-use super::{DrainAction, DrainDecision, DrainFacts, Guarded};
+use super::{
+    decision::{DrainAction, DrainDecision, Guarded},
+    facts::DrainFacts,
+};
 use crate::{
     api::{annotations::STATE, event_reason::Reason},
     base::text::quote,

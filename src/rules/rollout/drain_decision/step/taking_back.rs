@@ -3,7 +3,11 @@
 
 use std::time::Duration;
 
-use super::{DrainAction, DrainFacts, Guarded, Inquiry, resting::rest};
+use super::{
+    decision::{DrainAction, Guarded},
+    facts::{DrainFacts, Inquiry},
+    resting::rest,
+};
 use crate::{
     api::event_reason::Reason,
     rules::drain::{

@@ -4,7 +4,8 @@ use super::GUARDS;
 
 #[test]
 fn the_architecture_page_lists_the_guards_in_their_order() {
-    let page = include_str!("../../../../../docs/develop/architecture.md");
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/develop/architecture.md");
+    let page = std::fs::read_to_string(page).unwrap();
     let (_, table) = page.split_once("| guard |").unwrap();
     let rows = table
         .lines()
