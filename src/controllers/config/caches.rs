@@ -63,8 +63,8 @@ impl ConfigCaches {
                 add_all(queue);
             }
         });
-        // The default nodes of the config daemon also depend on its DaemonSet, and the device plugin
-        // waits for the deletion of upstream's driver.
+        // The default nodes of the config daemon also depend on its DaemonSet, and the device
+        // plugin waits for the deletion of upstream's driver.
         inputs.watch(caches.daemon_sets(), |change, queue| {
             if *change.key.name == *DRIVER_DAEMON_SET && change.has_changed(|_| ()) {
                 add_all(queue);

@@ -144,8 +144,8 @@ impl DrainController {
 
     async fn begin_drain(&self, name: &str, state: &Cached<NodeStateSummary>) -> Result<(), Error> {
         let started = self.writer.start_drain(name, state).await;
-        // After a conflict or a lost answer, an earlier attempt may have written the node state. The
-        // node then counts as draining until the cache shows the result.
+        // After a conflict or a lost answer, an earlier attempt may have written the node state.
+        // The node then counts as draining until the cache shows the result.
         if started
             .as_ref()
             .is_err_and(|it| !it.is_conflict() && !it.is_result_unknown())

@@ -64,8 +64,8 @@ impl Pool {
         }
     }
 
-    /// Returns true if the pool names a MachineConfigPool. Outside OpenShift, such a pool gives only
-    /// its host settings, to the nodes without another pool.
+    /// Returns true if the pool names a MachineConfigPool. Outside OpenShift, such a pool gives
+    /// only its host settings, to the nodes without another pool.
     pub(crate) fn is_named(&self) -> bool {
         self.is_named
     }

@@ -50,7 +50,8 @@ pub(crate) fn mtu_left_by_ovs(spec: &Value) -> Option<i64> {
     spec["mtu"].as_i64().filter(|mtu| *mtu > 0)
 }
 
-/// Returns true for the ovs-cni whose netlink library reads no VFs, so that each pod with one fails.
+/// Returns true for the ovs-cni whose netlink library reads no VFs, so that each pod with one
+/// fails.
 pub(crate) fn ovs_reads_no_vfs(image: &str) -> bool {
     let name = ImageName::parse(image);
     name.program() == "ovs-cni-plugin" && name.tag == Some("v0.40.0")

@@ -325,8 +325,8 @@ fn check_offload_pool(name: &str, validation: &mut Validation) {
     }
 }
 
-/// Warns if a pool with OVS hardware offload sets an RDMA mode. On OpenShift, such a pool selects no
-/// node itself, so no node gets the mode.
+/// Warns if a pool with OVS hardware offload sets an RDMA mode. On OpenShift, such a pool selects
+/// no node itself, so no node gets the mode.
 fn warn_about_ignored_mode(spec: &SriovNetworkPoolConfigSpec, validation: &mut Validation) {
     if let Some(mode) = non_empty(spec.rdma_mode.as_ref()) {
         validation.add_warning(format!(

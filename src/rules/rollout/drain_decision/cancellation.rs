@@ -14,8 +14,8 @@ use crate::rules::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CancellationStep<'a> {
     Nothing,
-    /// Deletes the pod of the config daemon, which has this uid. That pod would repeat a request for
-    /// a reboot, and can mistake a new spec for an applied one.
+    /// Deletes the pod of the config daemon, which has this uid. That pod would repeat a request
+    /// for a reboot, and can mistake a new spec for an applied one.
     StopDaemon(&'a str),
     ResetRequest,
     /// Looks for the cause of a drain that has begun.
@@ -88,8 +88,8 @@ pub(crate) fn find_needless_drain(
         DrainCause::Gone if is_drained => Some(NeedlessDrain::RestartDaemon),
         // A restart must not interrupt slow hardware.
         DrainCause::Possible if is_drained && is_stalled => Some(NeedlessDrain::RestartDaemon),
-        // If the config daemon has repeated a canceled request, it knows a cause that the node state
-        // does not show.
+        // If the config daemon has repeated a canceled request, it knows a cause that the node
+        // state does not show.
         DrainCause::Gone if !state.has_canceled_generation() => Some(NeedlessDrain::Cancel),
         _ => None,
     }

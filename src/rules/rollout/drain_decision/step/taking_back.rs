@@ -68,8 +68,8 @@ pub(super) fn unprotected(facts: &DrainFacts<'_>) -> Guarded {
     Ok(Some(action.step(Reason::DrainStarted, note)))
 }
 
-/// Stops a node in a loop when it begins its next reboot. Only an Event shows this before the config
-/// daemon has started again.
+/// Stops a node in a loop when it begins its next reboot. Only an Event shows this before the
+/// config daemon has started again.
 pub(super) fn reboot_loop(facts: &DrainFacts<'_>) -> Guarded {
     let (node, state) = facts.objects();
     let settings = facts.request.settings;

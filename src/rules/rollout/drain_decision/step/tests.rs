@@ -1,4 +1,5 @@
-//! The order of the guards. The simulation and the tests with the mock API server cover their rules.
+//! The order of the guards. The simulation and the tests with the mock API server cover their
+//! rules.
 
 use super::GUARDS;
 
