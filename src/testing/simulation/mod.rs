@@ -110,6 +110,12 @@ fn repeated_work_of_a_config_daemon_ends_no_hold() {
 
 #[test]
 #[ignore = "slow: make test-all"]
+fn a_missing_config_daemon_or_nic_gives_no_false_alarm() {
+    assert_passed(pinned::MISSING_PARTS);
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
 fn pinned_seeds_have_their_situations_and_pass_all_checks() {
     let seeds = BTreeSet::from(SITUATIONS.map(|(seed, ..)| seed));
     let summary = Summary::of_seeds(seeds.into_iter(), Duration::MAX);

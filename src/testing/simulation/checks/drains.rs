@@ -59,7 +59,9 @@ pub(super) fn check_write(world: &World, activity: &Activity, change: &ObjectCha
         let rule = "a drain begins while the cordons of others fill its pool";
         world.journal.fail(Check::Budget, rule, describe(change));
     }
-    if !seen.is_unavailable() && !takes_nothing && is_full(&|_| false) {
+    // A drained node gets its cordon back at once, also while its config daemon is away.
+    let is_reopened = seen.state.is_in_drain() && server.truth().is_uncordoned_early;
+    if !seen.is_unavailable() && !takes_nothing && !is_reopened && is_full(&|_| false) {
         world.journal.fail(
             Check::Budget,
             "a drain exceeds maxUnavailable",

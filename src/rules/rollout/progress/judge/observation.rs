@@ -46,10 +46,11 @@ fn has_lost_offer(node: &NodeSummary, state: &NodeStateSummary) -> bool {
         && offers.is_some_and(|it| it.node == node.identity);
     // A failed change can have removed the VFs, and a Node that registers again has no offers.
     let had_vfs = state.written.configures && state.origin.had_vfs;
-    let may_have_vfs = had_vfs
-        || state.vfs.iter().any(|(_, count)| *count > 0)
-        || state.has_report_gaps()
-        || has_earlier_vfs;
+    // A missing NIC can have VFs, unless the operator has seen the node wait for its first ones.
+    let hides_vfs =
+        state.has_report_gaps() && (offers.is_some() || !state.origin.has_known_versions());
+    let may_have_vfs =
+        had_vfs || state.vfs.iter().any(|(_, count)| *count > 0) || hides_vfs || has_earlier_vfs;
     let mut resources = state.written.resources.with_former(node.former_resources());
     may_have_vfs && resources.all(|resource| node.offered(None, resource) == Some(0))
 }
