@@ -165,6 +165,15 @@ impl PolicyController {
                 .find_names(|state| has_canaries || state.written.canary.is_some()),
         );
         names.extend(trials.canaries().map(Box::from));
+        let missing: Vec<&str> = trials.missing_pools(pools).collect();
+        if !missing.is_empty() {
+            let awaits_pool = |state: &NodeStateSummary| {
+                missing
+                    .iter()
+                    .any(|it| state.origin.selected_by.pools.contains(*it))
+            };
+            names.extend(self.states.find_names(awaits_pool));
+        }
         if config.can_hold() || pools.iter().any(Pool::can_hold) {
             let has_request = |node: &NodeSummary| has_drain_request(node.drain_request());
             names.extend(self.nodes.find_names(has_request));

@@ -110,8 +110,14 @@ fn repeated_work_of_a_config_daemon_ends_no_hold() {
 
 #[test]
 #[ignore = "slow: make test-all"]
-fn a_missing_config_daemon_or_nic_gives_no_false_alarm() {
+fn a_missing_config_daemon_nic_or_condition_gives_no_false_alarm() {
     assert_passed(pinned::MISSING_PARTS);
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn the_canary_of_a_removal_keeps_its_mark_while_its_pool_is_missing() {
+    assert_passed(pinned::MISSING_POOL);
 }
 
 #[test]

@@ -154,8 +154,18 @@ fn decide_pool<'m, 'a>(
         // marks, which they need again after the correction.
         let may_have_pool =
             settings.pool.is_none() && input.pools.iter().any(|it| it.selector_error().is_some());
+        // The canary of a removal has no settings, so only the other nodes wait for its pool.
+        let is_awaited = |pool: &&str| {
+            let mut members = input.members.iter();
+            members.any(|it| it.origin.selected_by.pools.contains(*pool))
+        };
+        let awaited: Vec<&str> = trials
+            .missing_pools(input.pools)
+            .filter(is_awaited)
+            .collect();
         for (name, member) in group.all {
-            if member.is_marked() && !may_have_pool {
+            let awaits_pool = awaited.iter().any(|pool| trials.has_marked(pool, name));
+            if member.is_marked() && !may_have_pool && !awaits_pool {
                 decisions.marks.push((name, MarkChange::Remove));
             }
         }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::rules::rollout::terms::versions::Change;
+use crate::rules::{model::pool::Pool, rollout::terms::versions::Change};
 
 /// The name of the ConfigMap. It has one key for each pool with canaries.
 pub(crate) const TRIALS: &str = "sriov-operator-trials";
@@ -54,6 +54,14 @@ impl Trials {
             .values()
             .flat_map(|pool| pool.canaries.keys())
             .map(AsRef::as_ref)
+    }
+
+    /// Returns the pools that have canaries here, but do not exist.
+    pub(crate) fn missing_pools<'a>(&'a self, pools: &'a [Pool]) -> impl Iterator<Item = &'a str> {
+        let with_canaries = self.0.iter().filter(|(_, it)| !it.canaries.is_empty());
+        with_canaries
+            .map(|(key, _)| key.as_str())
+            .filter(|key| *key != WITHOUT_POOL && pools.iter().all(|it| **it.name() != **key))
     }
 
     /// Returns true if the pool with this key has given a node its mark.

@@ -226,7 +226,9 @@ fn compare_rollout(world: &World, status: &Value, rollout: &Value) -> Vec<Violat
         let has_reason = object["status"]["conditions"]
             .items()
             .iter()
-            .any(|it| it["reason"] == entry["reason"]);
+            .any(|it| it["reason"] == entry["reason"])
+            // While the config daemon 1.7 owns `Progressing`, only `Causes` has the hold.
+            || entry["reason"] == object.wait();
         // No condition has these reasons.
         if !has_reason && !["NotReconciled", "NodeNotMoved"].contains(&entry["reason"].text()) {
             found.push((

@@ -22,9 +22,11 @@ pub(crate) const LATE_RESULTS: &[u64] = &[1_799_528_619_741, 1_799_529_041_281, 
 /// A paused node works on its spec again, a held node has had a smaller spec in between, and the
 /// successor of a pod opens its VF again.
 pub(crate) const REPEATED_WORK: &[u64] = &[1_799_610_030, 1_799_610_094, 1_799_610_140];
-/// An upgrade uncordons a drained node whose config daemon is away, and the report of a held node
-/// that has never had VFs lacks its NIC.
-pub(crate) const MISSING_PARTS: &[u64] = &[1_799_640_181, 1_799_640_188];
+/// An upgrade uncordons a drained node whose config daemon is away, the report of a held node that
+/// has never had VFs lacks its NIC, and a held node without a policy lacks our `Progressing`.
+pub(crate) const MISSING_PARTS: &[u64] = &[1_799_640_181, 1_799_640_188, 1_799_650_024];
+/// All objects are restored while a node without settings is the canary of a removal.
+pub(crate) const MISSING_POOL: &[u64] = &[1_799_650_125];
 
 pub(super) fn is_pinned(seed: u64) -> bool {
     let lists = [
