@@ -30,7 +30,10 @@ use crate::{
         },
         node_state::placement::daemon_selector,
         render::CONFIG_DAEMON,
-        rollout::stored::{StoredPolicy, StoredPool},
+        rollout::{
+            progress::excuse::awaits_label,
+            stored::{NodeStateSummary, StoredPolicy, StoredPool},
+        },
         validate::{ResourceKind, annotation_warnings},
     },
 };
@@ -151,6 +154,18 @@ impl ClusterWarnings {
         let deployed = live
             .as_ref()
             .and_then(|live| node_selector(live.as_daemon_set()?));
+        let (states, namespace) = (caches.node_states(), caches.namespace());
+        let is_booting = |name: &str| {
+            let both = caches
+                .nodes()
+                .get("", name)
+                .zip(states.get(namespace, name));
+            both.is_some_and(|(node, state)| awaits_label(&node, &state, time::now()))
+        };
+        let away = states.find_names(NodeStateSummary::is_daemon_away);
+        if away.iter().any(|it| is_booting(it)) {
+            return None;
+        }
         self.context.cluster.read(|cluster| {
             if is_scaled_to_zero(cluster) {
                 return None;

@@ -8,6 +8,9 @@ use crate::{api::SriovNetworkNodeStateSpec, base::fingerprint::fingerprint};
 
 /// The lists whose order does not matter.
 const UNORDERED: [&str; 4] = ["interfaces", "vfGroups", "ovs", "resourceList"];
+/// The lists of NICs. The device plugin uses the first entry for a NIC, so only the order of the
+/// entries for the same NIC matters.
+const NIC_LISTS: [&str; 2] = ["pfNames", "rootDevices"];
 
 /// Returns a hash that is equal for specs with the same settings. It ignores empty fields, the
 /// default of `ovsConfig`, and the order of interfaces, groups and bridges. The operator keeps the
@@ -38,6 +41,10 @@ fn hash_settings(key: &str, value: &Value) -> Option<u64> {
             .filter_map(|(key, value)| Some(fingerprint((key, hash_settings(key, value)?))))
             .reduce(u64::wrapping_add),
         Value::Array(items) => {
+            let mut items: Vec<&Value> = items.iter().collect();
+            if NIC_LISTS.contains(&key) {
+                items.sort_by_key(|it| Some(it.as_str()?.split('#').next()?.to_lowercase()));
+            }
             let mut hashes: Vec<_> = items.iter().map(|item| hash_settings("", item)).collect();
             if UNORDERED.contains(&key) {
                 hashes.sort_unstable();
@@ -101,9 +108,13 @@ mod tests {
                 r#"{{"resourceList":[{{"resourceName":"a","selectors":{{"pfNames":{names}}}}}]}}"#
             )
         };
-        assert!(!is_same_plugin_config(
+        assert!(is_same_plugin_config(
             &order(r#"["e0","e1"]"#),
             &order(r#"["e1","e0"]"#)
+        ));
+        assert!(!is_same_plugin_config(
+            &order(r#"["e0#0-1","e0#2-3"]"#),
+            &order(r#"["e0#2-3","e0#0-1"]"#)
         ));
     }
 }

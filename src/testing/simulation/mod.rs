@@ -122,6 +122,12 @@ fn the_canary_of_a_removal_keeps_its_mark_while_its_pool_is_missing() {
 
 #[test]
 #[ignore = "slow: make test-all"]
+fn a_late_label_or_another_order_of_nics_disturbs_nothing() {
+    assert_passed(pinned::HARMLESS_STEPS);
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
 fn pinned_seeds_have_their_situations_and_pass_all_checks() {
     let seeds = BTreeSet::from(SITUATIONS.map(|(seed, ..)| seed));
     let summary = Summary::of_seeds(seeds.into_iter(), Duration::MAX);

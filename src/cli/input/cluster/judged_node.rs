@@ -18,7 +18,7 @@ use crate::{
             checks::{CheckedNode, CommandFacts, Finding, lost_pods::LostPod},
             conditions::StoredVerdict,
             progress::{
-                excuse::PodExcuse,
+                excuse::{PodExcuse, awaits_label},
                 judge::{JudgeSettings, NodeHistory, NodeVerdict, short_resources},
             },
             stored::NodeStateSummary,
@@ -228,6 +228,10 @@ impl NodeWithVerdict {
         // A pod that does not start can be the reason why a reboot has stalled.
         PodExcuse::find(&self.node, Some(phase), self.now)
             .is_some_and(|it| it != PodExcuse::Reboot || phase != NodePhase::Stalled)
+    }
+
+    pub(crate) fn awaits_label(&self) -> bool {
+        awaits_label(&self.node, &self.state, self.now)
     }
 
     /// Returns the error that the config daemon reports. The verdict has only its beginning, and

@@ -23,6 +23,8 @@ use crate::{
 pub(crate) struct NodeFindings {
     /// The nodes that are down, have just come up, or are being changed.
     pub(super) starting: BTreeSet<String>,
+    /// True if a node gets the label of the config daemon back after its boot.
+    pub(super) awaits_label: bool,
     /// The other nodes whose device plugin restarts because of a change.
     pub(super) changing: BTreeSet<String>,
     /// The failures that the operator has noticed, by node.
@@ -39,6 +41,7 @@ pub(crate) struct NodeFindings {
 
 impl NodeFindings {
     pub(super) fn add(&mut self, name: &str, node: &NodeWithVerdict, facts: CommandFacts<'_>) {
+        self.awaits_label |= node.awaits_label();
         if node.is_starting() {
             self.starting.insert(name.to_owned());
         } else if facts.has_new_plugin || !node.is_quiet() {

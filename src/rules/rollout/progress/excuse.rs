@@ -8,8 +8,10 @@ use jiff::Timestamp;
 use crate::{
     base::time::span,
     rules::{
-        drain::REBOOT_REQUIRED, model::NodeSummary, node::config_daemon::settle_time,
-        rollout::terms::NodePhase,
+        drain::REBOOT_REQUIRED,
+        model::NodeSummary,
+        node::config_daemon::settle_time,
+        rollout::{stored::NodeStateSummary, terms::NodePhase},
     },
 };
 
@@ -44,4 +46,10 @@ impl PodExcuse {
             has_booted.then_some(Self::Boot)
         }
     }
+}
+
+/// Returns true if a node lacks a label of the config daemon because of a boot. The container of a
+/// driver can set that label only some minutes later.
+pub(crate) fn awaits_label(node: &NodeSummary, state: &NodeStateSummary, now: Timestamp) -> bool {
+    state.is_daemon_away() && PodExcuse::find(node, None, now).is_some()
 }

@@ -27,6 +27,9 @@ pub(crate) const REPEATED_WORK: &[u64] = &[1_799_610_030, 1_799_610_094, 1_799_6
 pub(crate) const MISSING_PARTS: &[u64] = &[1_799_640_181, 1_799_640_188, 1_799_650_024];
 /// All objects are restored while a node without settings is the canary of a removal.
 pub(crate) const MISSING_POOL: &[u64] = &[1_799_650_125];
+/// All nodes wait for the label of their driver after a reboot, and the edit of an overridden
+/// policy changes only the order of the NICs of another resource.
+pub(crate) const HARMLESS_STEPS: &[u64] = &[1_799_660_079, 1_799_660_100];
 
 pub(super) fn is_pinned(seed: u64) -> bool {
     let lists = [

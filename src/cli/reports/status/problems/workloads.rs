@@ -35,6 +35,11 @@ impl Problems<'_> {
         if component.name == "config-daemon"
             && let Some(labels) = &workload.selects_no_node
             && !self.awaits_nodes()
+            && !self
+                .report
+                .nodes
+                .read()
+                .is_some_and(|it| it.findings.awaits_label)
         {
             self.lacks_daemon_nodes = true;
             self.add_unless_quoted(
