@@ -165,10 +165,8 @@ async fn migrate(scene: &mut Scene, recording: &str, kinds: &[Kind]) -> Result<(
             // A pool for a MachineConfig has no conditions.
             let is_offload_pool = object["spec"]["ovsHardwareOffloadConfig"]["name"].is_string();
             let ready = world::condition(&object, "Ready").ok();
-            ensure!(
-                ready.map_or(is_offload_pool, |it| it["status"] == "True"),
-                "{object}"
-            );
+            let expected = (!is_offload_pool).then(|| json!("True"));
+            ensure!(ready.map(|it| it["status"].clone()) == expected, "{object}");
         }
         Ok(())
     })

@@ -99,7 +99,8 @@ async fn a_policy_is_ready_when_all_nodes_have_its_settings() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_pool_names_its_nodes_in_order_and_has_no_status_with_hardware_offload() -> Result<()> {
+async fn a_pool_names_its_nodes_in_order_and_keeps_them_with_a_name_outside_openshift() -> Result<()>
+{
     let nodes = ["w-1", "w-2", "w-3", "w-4", "w-5"];
     let scene = scene(&nodes).await?;
     let admin = scene.admin();
@@ -120,10 +121,15 @@ async fn a_pool_names_its_nodes_in_order_and_has_no_status_with_hardware_offload
     admin
         .merge(POOL, "all", &json!({ "spec": offload }))
         .await?;
-    eventually(PATIENCE, "the status to be removed", async || {
-        let status = &admin.must_get(POOL, "all").await?["status"];
-        let is_empty = status["conditions"][0].is_null() && status["matchedNodeCount"].is_null();
-        ensure!(is_empty, "{status}");
+    eventually(PATIENCE, "the status of the named pool", async || {
+        let pool = admin.must_get(POOL, "all").await?;
+        let status = &pool["status"];
+        let is_current =
+            status["conditions"][0]["observedGeneration"] == pool["metadata"]["generation"];
+        ensure!(
+            is_current && status["matchedNodeCount"] == nodes.len(),
+            "{status}"
+        );
         Ok(())
     })
     .await?;
