@@ -211,7 +211,9 @@ pub(super) fn on_verdict(change: &VerdictChange<'_>, queue: &PolicyQueue) {
     let is_canary = change.concerns(|node| node.state.written.canary.is_some());
     // A node that becomes ready can prove the settings of its pool, and one that leaves the rollout
     // is no longer held.
-    if is_canary || change.has_changed(|verdict| (verdict.drain, verdict.phase)) {
+    if is_canary
+        || change.has_changed(|verdict| (verdict.drain, verdict.phase, verdict.is_uncordoned))
+    {
         queue.decide_soon();
     }
     // The wait for a complete report depends on the verdict, see `record_report`.

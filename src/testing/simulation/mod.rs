@@ -128,6 +128,12 @@ fn a_late_label_or_another_order_of_nics_disturbs_nothing() {
 
 #[test]
 #[ignore = "slow: make test-all"]
+fn a_node_in_a_change_shows_its_step_or_its_pause() {
+    assert_passed(pinned::HIDDEN_REASONS);
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
 fn pinned_seeds_have_their_situations_and_pass_all_checks() {
     let seeds = BTreeSet::from(SITUATIONS.map(|(seed, ..)| seed));
     let summary = Summary::of_seeds(seeds.into_iter(), Duration::MAX);

@@ -15,8 +15,8 @@ use crate::testing::{
     simulation::{
         actors::{installation, kubelet::requested_resource, machine_pool, server::Server},
         objects::{
-            CURRENT_STATE, DAEMON_LABEL, DRAINING, NAMESPACE, ObjectFields, POLICIES, POOLS,
-            RESOURCE_PREFIX, STATES, interface,
+            CURRENT_STATE, DAEMON_LABEL, DAEMON_MESSAGE, DRAINING, NAMESPACE, ObjectFields,
+            POLICIES, POOLS, RESOURCE_PREFIX, STATES, interface,
         },
         world::World,
     },
@@ -32,6 +32,9 @@ const FAILED_PHASES: [&str; 7] = [
     "DrainLoop",
     "NotOffered",
 ];
+
+/// The reasons of our `Progressing` while it is True.
+const STEP_REASONS: [&str; 3] = ["ApplyingConfiguration", "ConfiguringNode", "DrainingNode"];
 
 /// The check, the rule and the facts of a violation.
 type Violation = (Check, &'static str, String);
@@ -227,8 +230,12 @@ fn compare_rollout(world: &World, status: &Value, rollout: &Value) -> Vec<Violat
             .items()
             .iter()
             .any(|it| it["reason"] == entry["reason"])
-            // While the config daemon 1.7 owns `Progressing`, only `Causes` has the hold.
-            || entry["reason"] == object.wait();
+            // While the config daemon 1.7 owns `Progressing`, only `Causes` has the hold, and only
+            // `Phase` has the step.
+            || entry["reason"] == object.wait()
+            || object.condition("Progressing")["message"] == DAEMON_MESSAGE
+                && object.wait().is_empty()
+                && STEP_REASONS.contains(&entry["reason"].text());
         // No condition has these reasons.
         if !has_reason && !["NotReconciled", "NodeNotMoved"].contains(&entry["reason"].text()) {
             found.push((

@@ -185,6 +185,7 @@ fn an_uncordoned_node_drains_again_unless_a_pause_holds_it() {
             let node = world.node(server);
             assert!(!node.is_cordoned() && !node.has_annotation(CORDONED_BY));
             assert_eq!(world.state(server).annotation(CURRENT_STATE), "Draining");
+            assert_eq!(world.state(server).wait(), "Paused");
             act(world, "resume", |_, it| it.holds.is_paused = false);
             wait_for(world, "the drain", || is_drained(world, server)).await;
             assert!(is_idle(world, &world.servers[1]));

@@ -30,6 +30,9 @@ pub(crate) const MISSING_POOL: &[u64] = &[1_799_650_125];
 /// All nodes wait for the label of their driver after a reboot, and the edit of an overridden
 /// policy changes only the order of the NICs of another resource.
 pub(crate) const HARMLESS_STEPS: &[u64] = &[1_799_660_079, 1_799_660_100];
+/// The config daemon owns `Progressing` of a node without a policy, and somebody uncordons a
+/// drained node during a pause.
+pub(crate) const HIDDEN_REASONS: &[u64] = &[1_799_670_169, 1_799_670_198];
 
 pub(super) fn is_pinned(seed: u64) -> bool {
     let lists = [

@@ -30,7 +30,7 @@ impl NodeVerdict {
             name,
             pools: pools.unwrap_or_default(),
             policy_hold,
-            waits_for_drain: self.drain == DrainPhase::Requested,
+            waits_for_drain: self.drain == DrainPhase::Requested || self.is_uncordoned,
             is_draining_or_drained: self.drain.has_begun(),
             canary: state.written.canary,
             progress: self.canary_progress(),

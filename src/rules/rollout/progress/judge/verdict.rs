@@ -32,6 +32,8 @@ pub(crate) struct NodeVerdict {
     pub(crate) is_spec_unread: bool,
     /// The config daemon requests a drain, and VFs that the node had are gone.
     pub(crate) has_lost_vfs: bool,
+    /// Somebody has uncordoned the drained node, so that a pause holds the rest of its drain.
+    pub(crate) is_uncordoned: bool,
     /// The resources that the node has yet to offer.
     pub(crate) missing: Box<[Box<str>]>,
     /// The resources of which the node offers fewer VFs than it did.
@@ -118,6 +120,7 @@ impl NodeVerdict {
             drain,
             is_spec_unread: false,
             has_lost_vfs: false,
+            is_uncordoned: false,
             missing: Box::default(),
             lost: Box::default(),
             offers: None,
@@ -136,6 +139,8 @@ impl NodeVerdict {
         state: &NodeStateSummary,
         lost_settings: Option<&str>,
     ) {
+        self.is_uncordoned =
+            self.drain == DrainPhase::Draining && state.is_reopened() && !node.is_cordoned();
         let text = &self.text;
         let details = &state.details;
         let differences = details.differences.as_deref();
@@ -339,7 +344,7 @@ impl NodeVerdict {
             is_begun: match self.drain {
                 DrainPhase::Idle => matches!(self.report, DaemonReport::InProgress(_)),
                 // An administrator can also hold a drain that has not begun.
-                drain => drain.has_begun(),
+                drain => drain.has_begun() && !self.is_uncordoned,
             },
         }
     }
