@@ -22,17 +22,21 @@ use crate::testing::simulation::{
 };
 
 /// The number of seeds in which each action, fault and phase must occur.
-const ENOUGH_SEEDS: u64 = 200;
+const ENOUGH_SEEDS: u64 = 1000;
 /// The number of seeds that the report shows for each rule and each situation.
 const DESCRIBED_SEEDS: usize = 20;
 
 /// The phases that must occur. The report also counts all others.
-const PHASES: [&str; 29] = [
+const PHASES: [&str; 33] = [
     "a link is lost",
     "a NIC is reset",
     "a pod without its VF is reported",
     "the watch of a new hold is late",
-    "another drainer reboots a node",
+    "Kured drains a node",
+    "Medik8s drains a node",
+    "an upgrade adds a node first",
+    "a person cordons all nodes",
+    "a person hands a cordon over",
     "an accident meets a server at rest",
     "a pod restarts after a drain",
     "nodestates request Drain_Required",
