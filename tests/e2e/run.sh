@@ -466,7 +466,7 @@ is_ready
 new=$(kubectl get nodes -l '!node-role.kubernetes.io/control-plane' -o 'jsonpath={.items[0].metadata.name}')
 old=$(kubectl get nodes --field-selector "metadata.name!=$new" -o 'jsonpath={.items[0].metadata.name}')
 mapfile -t others < <(kubectl get nodes --field-selector "metadata.name!=$new,metadata.name!=$old" -o name)
-for node in "${others[@]}" "node/$new"; do kubectl taint "$node" sriov-e2e=full:NoSchedule; done
+kubectl taint node "${others[@]#node/}" "$new" sriov-e2e=full:NoSchedule
 kubectl -n sriov-e2e rollout restart deployment/app
 kubectl -n sriov-e2e rollout status deployment/app --timeout "${patience}s"
 kubectl drain "$old" --pod-selector app=app --timeout "${patience}s" &
@@ -488,7 +488,7 @@ kill -0 "$drain" || { echo 'the budget has not waited for the new VFs' >&2; exit
 advertise_vfs 32 >/dev/null
 wait "$drain"
 kubectl uncordon "$old"
-for node in "${others[@]}"; do kubectl taint "$node" sriov-e2e-; done
+for node in "${others[@]}"; do kubectl taint node "${node#node/}" sriov-e2e-; done
 change_value operator.extraEnv.NODE_PROGRESS_TIMEOUT=20s
 is_ready
 finish
