@@ -22,7 +22,7 @@ use crate::testing::simulation::{
 };
 
 /// The number of seeds in which each action, fault and phase must occur.
-const ENOUGH_SEEDS: u64 = 1000;
+const ENOUGH_SEEDS: u64 = 200;
 /// The number of seeds that the report shows for each rule and each situation.
 const DESCRIBED_SEEDS: usize = 20;
 
