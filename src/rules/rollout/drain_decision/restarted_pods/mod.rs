@@ -171,11 +171,14 @@ impl RestartedPods {
                 records.flat_map(|it| unnamed.iter().map(move |name| recorded_loss(it, name)));
             recorded.max().flatten().max(find_loss(pod))
         };
-        older.retain(|pod| loss(pod).is_some());
-        let is_deleted = |pod: &&DrainedPod| {
-            pod.restart != RestartRule::Never && loss(pod) == Some(VfLoss::Assumed)
-        };
-        let (deleted, left): (Vec<_>, Vec<_>) = older.into_iter().partition(is_deleted);
+        let (mut deleted, mut left) = (Vec::new(), Vec::new());
+        for pod in older {
+            match loss(pod) {
+                Some(VfLoss::Assumed) if pod.restart != RestartRule::Never => deleted.push(pod),
+                Some(_) => left.push(pod),
+                None => {}
+            }
+        }
         self.lost = Some(uids(deleted));
         left
     }
