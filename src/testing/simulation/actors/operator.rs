@@ -69,6 +69,13 @@ pub(crate) enum DaemonVersion {
 }
 
 impl Platform {
+    pub(crate) fn openshift() -> Self {
+        Self {
+            is_openshift: true,
+            ..Self::default()
+        }
+    }
+
     /// Returns true if a config daemon cannot let the device plugin wait.
     pub(crate) fn has_old_daemons(self) -> bool {
         self.daemons < DaemonVersion::Commit249e200

@@ -298,11 +298,7 @@ fn a_node_that_has_joined_cordoned_reboots_and_delays_no_other_node() {
 #[test]
 fn a_wait_for_a_cordon_keeps_no_machine_config_pool_paused_and_an_update_allows_no_hand_over() {
     in_virtual_time(async {
-        let platform = Platform {
-            is_openshift: true,
-            ..Platform::default()
-        };
-        let world = &ready_cluster_on(platform, 2, |_| {}).await;
+        let world = &ready_cluster_on(Platform::openshift(), 2, |_| {}).await;
         let server = &world.servers[0];
         drain(world, server).await;
         edit(world, |it| it.num_vfs = 8);

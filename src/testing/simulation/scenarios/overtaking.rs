@@ -143,11 +143,7 @@ fn no_drain_overtakes_a_pause_or_a_revert() {
 #[test]
 fn no_cordon_overtakes_a_pause_after_the_wait_for_a_machine_config_pool() {
     in_virtual_time(async {
-        let platform = Platform {
-            is_openshift: true,
-            ..Platform::default()
-        };
-        let world = ready_cluster_on(platform, 1, |_| {}).await;
+        let world = ready_cluster_on(Platform::openshift(), 1, |_| {}).await;
         let server = &world.servers[0];
         machine_pool::set_paused(&world, true);
         machine_pool::render(&world);
@@ -167,11 +163,7 @@ fn no_cordon_overtakes_a_pause_after_the_wait_for_a_machine_config_pool() {
 #[test]
 fn no_cordon_follows_a_pause_that_arrives_while_the_machine_config_pool_is_read() {
     in_virtual_time(async {
-        let platform = Platform {
-            is_openshift: true,
-            ..Platform::default()
-        };
-        let world = ready_cluster_on(platform, 1, |_| {}).await;
+        let world = ready_cluster_on(Platform::openshift(), 1, |_| {}).await;
         let server = &world.servers[0];
         edit(&world, |it| it.num_vfs = 8);
         wait_for(&world, "the drain", || world.state(server).is_in_drain()).await;

@@ -25,11 +25,8 @@ fn a_drain_that_waits_for_its_machine_config_pool_follows_the_pools() {
     ];
     for (edit, allowed) in edits {
         in_virtual_time(async {
-            let platform = Platform {
-                is_openshift: true,
-                ..Platform::default()
-            };
-            let world = ready_cluster_on(platform, 2, |intent| add_pool(intent, 2)).await;
+            let world =
+                ready_cluster_on(Platform::openshift(), 2, |intent| add_pool(intent, 2)).await;
             let count_drains = || {
                 world
                     .members()

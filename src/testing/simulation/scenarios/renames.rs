@@ -21,6 +21,17 @@ use crate::testing::simulation::{
     world::World,
 };
 
+/// Moves the card to a slot in which it has this name. Returns the time of the report.
+async fn move_card(world: &World, server: &Server, name: &str) -> Instant {
+    server.cut_power();
+    server.change(|truth| {
+        truth.nics[0].move_to_other_slot();
+        name.clone_into(&mut truth.nics[0].name);
+    });
+    let has_report = || world.state(server)["status"].to_string().contains(name);
+    wait_for(world, "the report", has_report).await
+}
+
 /// Boots with a name, and asserts that the VFs are back at once, and stay.
 async fn assert_follows(world: &World, server: &Server, name: Option<&str>) {
     let began = Instant::now();
@@ -104,13 +115,7 @@ fn the_wait_for_a_missing_nic_ends_when_the_policy_names_its_successor() {
     in_virtual_time(async {
         let world = &ready_cluster(1, |_| {}).await;
         let server = &world.servers[0];
-        server.cut_power();
-        server.change(|truth| {
-            truth.nics[0].move_to_other_slot();
-            "ens7".clone_into(&mut truth.nics[0].name);
-        });
-        let has_report = || world.state(server)["status"].to_string().contains("ens7");
-        let reported = wait_for(world, "the report", has_report).await;
+        let reported = move_card(world, server, "ens7").await;
         act(world, "correct the policy", |_, intent| {
             intent.policies.get_mut(&0).unwrap().nic = Some("ens7");
         });
@@ -124,13 +129,7 @@ fn a_card_in_another_slot_ends_the_wait_once_the_policy_lists_the_name_that_expl
     in_virtual_time(async {
         let world = &ready_cluster(1, |_| {}).await;
         let server = &world.servers[0];
-        server.cut_power();
-        server.change(|truth| {
-            truth.nics[0].move_to_other_slot();
-            "enp9s1".clone_into(&mut truth.nics[0].name);
-        });
-        let has_report = || world.state(server)["status"].to_string().contains("enp9s1");
-        wait_for(world, "the report", has_report).await;
+        move_card(world, server, "enp9s1").await;
         sleep(minutes(2)).await;
         let explained = commands(world).explain_node("n0").await.to_string();
         let advice = "add the NIC to pfNames of the policy p0: enp9s1.";

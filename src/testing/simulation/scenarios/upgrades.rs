@@ -149,11 +149,7 @@ fn cordoned_nodes_whose_daemon_sets_have_vfs_change_in_turn() {
 #[test]
 fn a_pause_that_holds_the_update_of_a_machine_config_pool_is_reported_until_the_repair() {
     in_virtual_time(async {
-        let platform = Platform {
-            is_openshift: true,
-            ..Platform::default()
-        };
-        let world = &ready_cluster_on(platform, 1, |_| {}).await;
+        let world = &ready_cluster_on(Platform::openshift(), 1, |_| {}).await;
         let server = &world.servers[0];
         hang(world, server);
         edit(world, |it| it.num_vfs = 8);
@@ -184,11 +180,7 @@ fn a_pause_that_holds_the_update_of_a_machine_config_pool_is_reported_until_the_
 #[test]
 fn a_drain_that_waits_for_an_update_does_not_take_the_cordon_of_that_update_over() {
     in_virtual_time(async {
-        let platform = Platform {
-            is_openshift: true,
-            ..Platform::default()
-        };
-        let world = &ready_cluster_on(platform, 1, |_| {}).await;
+        let world = &ready_cluster_on(Platform::openshift(), 1, |_| {}).await;
         let server = &world.servers[0];
         machine_pool::set_paused(world, true);
         machine_pool::render(world);
